@@ -97,7 +97,7 @@ func TestLinkLocalAddresses(t *testing.T) {
 		agents = append(agents, p.run(t))
 	}
 	await(t, patience, "both know each other", agree(alive(agents...), agents...))
-	if log := agents[1].stderr.String(); strings.Contains(log, "join failed") {
+	if log := agents[1].Stderr.String(); strings.Contains(log, "join failed") {
 		t.Errorf("the seed could not be joined:\n%s", log)
 	}
 }

@@ -5,7 +5,6 @@ package e2e
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
@@ -76,7 +76,7 @@ func (p plan) begin(t testing.TB) *process {
 	if p.web == "" {
 		p.web = "127.0.0.1:0"
 	}
-	return launchProgram(t, cmp.Or(p.program, binary), p.host, nil, p.args()...)
+	return spawnProgram(t, cmp.Or(p.program, binary), p.host, nil, p.args()...)
 }
 
 // run starts an agent and waits until it answers.
@@ -103,28 +103,25 @@ func (p plan) start(t testing.TB) *agent {
 func (a *agent) ready(t testing.TB) {
 	t.Helper()
 	await(t, patience, "agent "+a.plan.name+" answers", func() error {
-		if !a.running() {
-			t.Fatalf("agent %s ended: %v\n%s", a.plan.name, a.status, a.tail())
+		if !a.Running() {
+			t.Fatalf("agent %s ended: %v\n%s", a.plan.name, a.Wait(), a.Tail())
 		}
 		return a.meet()
 	})
 }
 
 // meet reads the identity and addresses of a new agent from the line that it prints
-// when it is ready. The line alternates names and values.
-func (a *agent) meet() (err error) {
-	line, _, whole := strings.Cut(a.stdout.String(), "\n")
-	if !whole {
-		return errors.New("it has not said that it is ready")
+// when it listens.
+func (a *agent) meet() error {
+	line, _, _ := strings.Cut(a.Stdout.String(), "\n")
+	said, err := launch.ParseBanner(line)
+	if err != nil {
+		return err
 	}
-	said := make(map[string]string)
-	for pair := range slices.Chunk(strings.Fields(line), 2) {
-		said[pair[0]] = pair[len(pair)-1]
+	if said.Name != a.plan.name {
+		return fmt.Errorf("it calls itself %q", said.Name)
 	}
-	a.id, a.gossip, a.web = said["id"], said["gossip"], said["http"]
-	if said["node"] != a.plan.name || a.id == "" || a.gossip == "" {
-		return fmt.Errorf("it says %q", line)
-	}
+	a.id, a.gossip, a.web = said.ID, said.Gossip, said.HTTP
 	if a.Client, err = client.New(a.web, client.Options{HTTP: a.http}); err != nil {
 		return err
 	}
@@ -135,7 +132,7 @@ func (a *agent) meet() (err error) {
 // signal sends a signal to the agent.
 func (a *agent) signal(t *testing.T, s syscall.Signal) {
 	t.Helper()
-	if err := a.cmd.Process.Signal(s); err != nil {
+	if err := a.Signal(s); err != nil {
 		t.Fatalf("signal %s: %v", a.plan.name, err)
 	}
 }

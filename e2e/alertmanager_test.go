@@ -134,7 +134,7 @@ func runAlertmanager(t *testing.T, binary string, lab *netlab.Lab, i int) *alert
 	if err := os.WriteFile(file, []byte(config), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	launchProgram(t, binary, host, nil, "--config.file="+file, "--storage.path="+dir, "--web.listen-address="+at(host, 9093),
+	spawnProgram(t, binary, host, nil, "--config.file="+file, "--storage.path="+dir, "--web.listen-address="+at(host, 9093),
 		"--cluster.listen-address="+at(host, 9094), "--cluster.peer="+at(lab.Host(0), 9094), "--cluster.peer-timeout="+peerTimeout.String())
 	a := &alertmanager{host: host, client: host.HTTPClient(), url: "http://" + at(host, 9093)}
 	await(t, patience, "Alertmanager answers", func() error { return a.call(t.Context(), http.MethodGet, "/api/v2/status", nil, nil) })

@@ -109,10 +109,10 @@ func replace(t *testing.T, a *agent, turn int, seed string) *agent {
 			p.name, p.data = fmt.Sprintf("node-%d", 100+turn), private(t)
 		}
 	case 2:
-		a.kill()
+		a.Kill()
 		p.data = private(t)
 	default:
-		a.kill()
+		a.Kill()
 	}
 	return p.run(t)
 }
@@ -164,7 +164,7 @@ func measure(t *testing.T, agents []*agent) footprint {
 	t.Helper()
 	var all []footprint
 	for _, a := range agents {
-		dir := fmt.Sprintf("/proc/%d/", a.cmd.Process.Pid)
+		dir := fmt.Sprintf("/proc/%d/", a.Pid())
 		open, err := os.ReadDir(dir + "fd")
 		if err != nil {
 			t.Fatal(err)

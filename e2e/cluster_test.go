@@ -18,7 +18,7 @@ func TestTenAgents(t *testing.T) {
 func TestRestartBeforeDeath(t *testing.T) {
 	t.Parallel()
 	agents := cluster(t, members(t, 3))
-	agents[2].kill()
+	agents[2].Kill()
 	p := agents[2].plan
 	p.seeds = []string{agents[0].gossip}
 	agents[2] = p.run(t)
@@ -69,7 +69,7 @@ func TestDuplicateName(t *testing.T) {
 	})
 	await(t, patience, "metadata of the holder", knows(agents[0], holder.id, "owner", "holder"))
 	await(t, patience, "metadata of the rival", knows(agents[0], rival.id, "owner", "rival"))
-	rival.kill()
+	rival.Kill()
 	await(t, deathLimit, "the rival is dead and the holder in peace", func() error {
 		for _, m := range agents[0].members(t) {
 			if m.ID == rival.id && m.State != "dead" || m.ID == holder.id && m.Conflict {

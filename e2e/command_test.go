@@ -212,7 +212,7 @@ func TestJoinAndGoodbyes(t *testing.T) {
 	gone := full.but("left", late, agents[1])
 	await(t, returnLimit, "two have left", agree(gone, living...))
 
-	agents[3].kill()
+	agents[3].Kill()
 	living = living[:2]
 	await(t, deathLimit, "one is dead", agree(gone.but("dead", agents[3]), living...))
 	if out := succeed(t, "force-leave", "--http", a.web, agents[3].plan.name); contains(out, "marked as left") != nil {

@@ -67,7 +67,7 @@ func writeUntilKilled(t *testing.T, a *agent, from, writes uint64) (acked, tried
 	go func() {
 		defer close(killed)
 		<-reached
-		a.kill()
+		a.Kill()
 	}()
 	defer func() { <-killed }()
 	for tried = from + 1; ; tried++ {
@@ -151,7 +151,7 @@ func TestFullDisk(t *testing.T) {
 		return nil
 	})
 	t.Logf("room again: saved after %v", took)
-	a.kill()
+	a.Kill()
 	a = p.run(t)
 	for key, want := range map[string]string{"before": "1", "cli": "1"} {
 		await(t, patience, "restored metadata", knows(a, a.id, key, want))

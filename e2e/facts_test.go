@@ -60,7 +60,7 @@ func TestSharedFacts(t *testing.T) {
 		for _, a := range agents { // the restarted agent may compare its facts with any of them
 			await(t, factsLimit, "all have the last write", func() error { return valueOf(a) })
 		}
-		agents[i].kill()
+		agents[i].Kill()
 		p := agents[i].plan
 		p.seeds = []string{agents[0].gossip}
 		agents[i] = p.run(t)
@@ -108,7 +108,7 @@ func TestSharedFacts(t *testing.T) {
 		return err
 	})
 	for _, a := range agents {
-		a.kill()
+		a.Kill()
 	}
 	for i, a := range agents {
 		agents[i] = a.plan.start(t)

@@ -44,7 +44,7 @@ func TestFiftyHosts(t *testing.T) {
 	halves(t, lab, agents)
 
 	victim := agents[fiftyHosts-1]
-	victim.kill()
+	victim.Kill()
 	listed := alive(agents...).but("dead", victim)
 	took := await(t, deathLimit, "all list the killed dead", soon(listed, others(agents, victim)...))
 	t.Logf("one of %d killed: dead everywhere after %v", fiftyHosts, took)

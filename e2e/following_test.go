@@ -51,11 +51,11 @@ func TestCommandsThatFollow(t *testing.T) {
 	const theirs = 2
 	plans[theirs].more = append(plans[theirs].more, "--max-stale", "1s")
 	f := &followers{t: t, admin: func(at int, args ...string) (string, error) {
-		p := launch(t, lab.Host(at), []string{"HEARSAY_HTTP=" + web, "HEARSAY_TOKEN_FILE=" + management}, args...)
+		p := spawn(t, lab.Host(at), []string{"HEARSAY_HTTP=" + web, "HEARSAY_TOKEN_FILE=" + management}, args...)
 		if p.exit(t, patience) != 0 {
-			return "", fmt.Errorf("%q: %s", args, p.tail())
+			return "", fmt.Errorf("%q: %s", args, p.Tail())
 		}
-		return p.stdout.String(), nil
+		return p.Stdout.String(), nil
 	}}
 	agents := make([]*process, len(plans))
 	start := func(some ...int) {
@@ -76,7 +76,7 @@ func TestCommandsThatFollow(t *testing.T) {
 	f.have("first", "node-01 node-02 node-03")
 
 	for _, a := range agents {
-		a.kill()
+		a.Kill()
 	}
 	start(theirs)
 	await(t, patience, "a command says that its agent loads", says(f.services, "waiting for the agent: "))
@@ -95,8 +95,8 @@ func TestCommandsThatFollow(t *testing.T) {
 
 	f.do(0, "acl", "token", "delete", accessor)
 	for _, p := range f.all {
-		if code := p.exit(t, patience); code != 1 || !strings.Contains(p.stderr.String(), "ACL not found") {
-			t.Errorf("%q ends with %d:\n%s", p.cmd.Args, code, p.stderr.String())
+		if code := p.exit(t, patience); code != 1 || !strings.Contains(p.Stderr.String(), "ACL not found") {
+			t.Errorf("%q ends with %d:\n%s", p.Cmd.Args, code, p.Stderr.String())
 		}
 	}
 }
@@ -113,7 +113,7 @@ func (f *followers) do(at int, args ...string) (out string) {
 
 func (f *followers) start(host *netlab.Host, env []string) {
 	run := func(args ...string) *process {
-		f.all = append(f.all, launch(f.t, host, env, args...))
+		f.all = append(f.all, spawn(f.t, host, env, args...))
 		return f.all[len(f.all)-1]
 	}
 	f.keys, f.keysExec = run("kv", "watch"), run("kv", "watch", "--exec", "cat")
@@ -136,13 +136,13 @@ func (f *followers) have(word, hosts string) {
 	t.Helper()
 	await(t, halfLimit, "the commands have "+word, func() error {
 		for _, p := range f.all {
-			if !p.running() {
-				t.Fatalf("%q has ended:\n%s", p.cmd.Args, p.tail())
+			if !p.Running() {
+				t.Fatalf("%q has ended:\n%s", p.Cmd.Args, p.Tail())
 			}
 		}
 		err := errors.Join(prints(f.keys, word+"  1"), prints(f.keysExec, `"`+word+`"`), prints(f.services, `"`+word+`"`))
-		if got := hostsOf(f.members.stdout.String()); got != hosts {
-			err = errors.Join(err, fmt.Errorf("the handler has %q after\n%s", got, f.members.tail()))
+		if got := hostsOf(f.members.Stdout.String()); got != hosts {
+			err = errors.Join(err, fmt.Errorf("the handler has %q after\n%s", got, f.members.Tail()))
 		}
 		return err
 	})
@@ -172,16 +172,16 @@ func hostsOf(events string) string {
 }
 
 func prints(p *process, text string) error {
-	if !strings.Contains(p.stdout.String(), text) {
-		return fmt.Errorf("%q has not printed %q", p.cmd.Args, text)
+	if !strings.Contains(p.Stdout.String(), text) {
+		return fmt.Errorf("%q has not printed %q", p.Cmd.Args, text)
 	}
 	return nil
 }
 
 func says(p *process, text string) func() error {
 	return func() error {
-		if !strings.Contains(p.stderr.String(), text) {
-			return fmt.Errorf("%q has not said %q:\n%s", p.cmd.Args, text, p.stderr.String())
+		if !strings.Contains(p.Stderr.String(), text) {
+			return fmt.Errorf("%q has not said %q:\n%s", p.Cmd.Args, text, p.Stderr.String())
 		}
 		return nil
 	}

@@ -355,12 +355,12 @@ func (c *brokenCluster) healthy() error {
 
 // command runs the program on the host of an agent.
 func (c *brokenCluster) command(a *agent, args ...string) (code int, stdout string) {
-	p := launch(c.t, a.plan.host, nil, append(args, "--http", a.web)...)
+	p := spawn(c.t, a.plan.host, nil, append(args, "--http", a.web)...)
 	code = p.exit(c.t, halfLimit)
-	if text := p.stderr.String(); text != "" {
+	if text := p.Stderr.String(); text != "" {
 		c.t.Errorf("hearsay %s: %s", args[0], text)
 	}
-	return code, p.stdout.String()
+	return code, p.Stdout.String()
 }
 
 // doctor runs hearsay doctor on b, whose own paths may all work.

@@ -36,10 +36,10 @@ func (r refusal) check(t *testing.T) {
 	if code := p.exit(t, patience); code != r.code {
 		t.Errorf("exit code %d, want %d", code, r.code)
 	}
-	if err := contains(p.stderr.String(), r.says...); err != nil {
-		t.Errorf("%v in %q", err, p.stderr.String())
+	if err := contains(p.Stderr.String(), r.says...); err != nil {
+		t.Errorf("%v in %q", err, p.Stderr.String())
 	}
-	if out := p.stdout.String(); out != "" {
+	if out := p.Stdout.String(); out != "" {
 		t.Errorf("it printed %q", out)
 	}
 }
@@ -168,7 +168,7 @@ func TestOneProcessPerDirectory(t *testing.T) {
 		refusal{p, exitFailed, []string{"data directory", p.data, "in use by another process"}}.check(t)
 	}
 	set(t, first, "still", "here")
-	first.kill()
+	first.Kill()
 	second := p.run(t)
 	if second.id != first.id {
 		t.Errorf("id %s, was %s", second.id, first.id)
@@ -200,7 +200,7 @@ func TestSeedThatHasNoAddress(t *testing.T) {
 	seed := plan{name: "seed", ring: ring}.run(t)
 	lost := plan{name: "lost", ring: ring, seeds: []string{nowhere}}.run(t)
 	await(t, patience, "the agent warns of its seed", func() error {
-		return contains(lost.stderr.String(), "seeds not resolved", nowhere)
+		return contains(lost.Stderr.String(), "seeds not resolved", nowhere)
 	})
 	// A seed name that does not exist is no peer to wait for: this may be the first node.
 	await(t, patience, "the agent is ready", func() error {

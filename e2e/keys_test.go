@@ -80,7 +80,7 @@ func TestALeakedKeyIsReplacedWhileAHostIsDown(t *testing.T) {
 	old := keys[0].ID
 	// This saves its members at once. It takes a key only from one that it remembers.
 	succeed(t, "meta", "set", "rack", "7", "--http", agents[3].web)
-	agents[3].kill()
+	agents[3].Kill()
 	seesAlive(agents[0], 3)
 
 	fresh := agents[0].step(t, "install")
@@ -157,7 +157,7 @@ func TestKeysBesideAMountedSecret(t *testing.T) {
 	}
 	a.step(t, "use", fresh.ID, "--without", "n1")
 	a.signal(t, 15)
-	<-a.ended
+	<-a.Ended()
 	a = plans[0].run(t)
 	keys, err := ask(a.RingKeys)
 	if err != nil || !slices.ContainsFunc(keys, func(k api.RingKey) bool { return k.ID == fresh.ID && k.State == "primary" }) {

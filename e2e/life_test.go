@@ -90,8 +90,8 @@ func life(t *testing.T, agents []*agent, move func(*plan)) (living []*agent, lis
 	full := alive(agents...)
 
 	first, second := agents[3], agents[7]
-	first.kill()
-	second.kill()
+	first.Kill()
+	second.Kill()
 	living = others(agents, first, second)
 	took := await(t, deathLimit, "eight list two dead", agree(full.but("dead", first, second), living...))
 	t.Logf("two killed: dead everywhere after %v", took)
@@ -165,6 +165,6 @@ func strangers(t *testing.T, living []*agent, listed view) {
 		if err := agree(alive(stranger), stranger)(); err != nil {
 			t.Error(err)
 		}
-		stranger.kill()
+		stranger.Kill()
 	}
 }

@@ -6,10 +6,11 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
 // binary is the program under test; others, of earlier releases, are in its folder.
@@ -29,10 +30,8 @@ func run(m *testing.M) (code int) {
 		}
 	}()
 	binary = filepath.Join(dir, "hearsay")
-	build := exec.CommandContext(context.Background(), "go", "build", "-o", binary, "../cmd/hearsay")
-	build.Stderr = os.Stderr
-	if err := build.Run(); err != nil {
-		return complain(fmt.Errorf("build: %w", err))
+	if err := launch.Build(context.Background(), "..", binary); err != nil {
+		return complain(err)
 	}
 	code = m.Run()
 	fmt.Print(failedLogs.String())

@@ -3,18 +3,14 @@
 package e2e
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
-	"runtime"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
@@ -23,153 +19,54 @@ const (
 	pollPeriod = 50 * time.Millisecond
 	// patience bounds each wait that has no limit of its own. It allows for a busy machine.
 	patience = 30 * time.Second
-	// logTail is how much of a process's output a failed test prints.
-	logTail = 24 << 10
 )
-
-// journal keeps the output of a process.
-type journal struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (j *journal) Write(p []byte) (int, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.text.Write(p)
-}
-
-func (j *journal) String() string {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.text.String()
-}
 
 // failedLogs has the output of the processes of failed tests. It is printed after all tests, so that
 // hundreds of lines do not stand between the reason of a failure and the name of the test.
-var failedLogs journal
+var failedLogs launch.Output
 
 // process is one run of the program under test.
-type process struct {
-	cmd            *exec.Cmd
-	stdout, stderr journal
-	ended          chan struct{}
-	status         error // of Wait; read after ended
-}
+type process struct{ *launch.Process }
 
-// launch starts the program in a host of a lab, or on this machine if host is
+// spawn starts the program in a host of a lab, or on this machine if host is
 // nil. Its environment has no variables of ours but those in env.
-func launch(t *testing.T, host *netlab.Host, env []string, args ...string) *process {
+func spawn(t *testing.T, host *netlab.Host, env []string, args ...string) *process {
 	t.Helper()
-	return launchProgram(t, binary, host, env, args...)
+	return spawnProgram(t, binary, host, env, args...)
 }
 
-func launchProgram(t testing.TB, program string, host *netlab.Host, env []string, args ...string) *process {
+func spawnProgram(t testing.TB, program string, host *netlab.Host, env []string, args ...string) *process {
 	t.Helper()
-	p := &process{ended: make(chan struct{})}
-	// Not the test's context: that ends before its cleanups.
-	if host == nil {
-		p.cmd = exec.CommandContext(context.Background(), program, args...)
-	} else {
-		p.cmd = host.Command(context.Background(), program, args...)
+	cmd := exec.Command(program, args...)
+	if host != nil {
+		cmd = host.Command(context.Background(), program, args...) // the test's context ends before its cleanups
 	}
-	p.cmd.Env = append(cleanEnviron(), env...)
-	p.cmd.Stdout, p.cmd.Stderr = &p.stdout, &p.stderr
-	if err := start(p.cmd, host == nil); err != nil {
-		t.Fatalf("start %v: %v", args, err)
+	cmd.Env = append(launch.Environ(), env...)
+	p, err := launch.Start(cmd)
+	if err != nil {
+		t.Fatal(err)
 	}
-	go func() {
-		p.status = p.cmd.Wait()
-		close(p.ended)
-	}()
 	t.Cleanup(func() {
-		p.kill()
+		p.Kill()
 		if t.Failed() {
-			fmt.Fprintf(&failedLogs, "%s: hearsay %s (pid %d): %v\n%s\n", t.Name(), strings.Join(args, " "), p.cmd.Process.Pid, p.status, p.tail())
+			fmt.Fprintf(&failedLogs, "%s: hearsay %s (pid %d): %v\n%s\n", t.Name(), strings.Join(args, " "), p.Pid(), p.Wait(), p.Tail())
 		}
-		if strings.Contains(p.stderr.String(), "panic: ") {
-			t.Errorf("hearsay %s panicked:\n%s", strings.Join(args, " "), p.tail())
+		if strings.Contains(p.Stderr.String(), "panic: ") {
+			t.Errorf("hearsay %s panicked:\n%s", strings.Join(args, " "), p.Tail())
 		}
 	})
-	return p
-}
-
-// starts returns a channel whose functions run on one thread that never exits. Linux sends the
-// parent death signal to a process when the thread that started it exits.
-var starts = sync.OnceValue(func() chan func() {
-	calls := make(chan func())
-	go func() {
-		runtime.LockOSThread()
-		for call := range calls {
-			call()
-		}
-	}()
-	return calls
-})
-
-// start starts a command. With signal set, the command dies when the test binary is killed. A lab
-// stops its own processes.
-func start(cmd *exec.Cmd, signal bool) (err error) {
-	if !signal {
-		return cmd.Start()
-	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	done := make(chan struct{})
-	starts() <- func() {
-		err = cmd.Start()
-		close(done)
-	}
-	<-done
-	return err
-}
-
-// cleanEnviron returns the environment without the variables that configure the program.
-func cleanEnviron() (env []string) {
-	for _, v := range os.Environ() {
-		if !strings.HasPrefix(v, "HEARSAY_") {
-			env = append(env, v)
-		}
-	}
-	return env
-}
-
-// kill ends the process as kill -9 does, and waits for it.
-func (p *process) kill() {
-	_ = p.cmd.Process.Kill() // it may have ended
-	<-p.ended
-}
-
-// running reports whether the process has not ended.
-func (p *process) running() bool {
-	select {
-	case <-p.ended:
-		return false
-	default:
-		return true
-	}
+	return &process{p}
 }
 
 // exit waits for the process to end by itself and returns its exit code; -1 if
 // a signal ended it.
 func (p *process) exit(t *testing.T, limit time.Duration) int {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), limit)
-	defer cancel()
-	select {
-	case <-p.ended:
-		return p.cmd.ProcessState.ExitCode()
-	case <-ctx.Done():
-		t.Fatalf("%v runs after %v", p.cmd.Args[1:], limit)
-		return 0
+	code, err := p.ExitCode(limit)
+	if err != nil {
+		t.Fatal(err)
 	}
-}
-
-func (p *process) tail() string {
-	text := p.stdout.String() + p.stderr.String()
-	if cut := len(text) - logTail; cut > 0 {
-		return "…" + text[cut:]
-	}
-	return text
+	return code
 }
 
 // command runs the program to its end and returns its exit code and output.
@@ -181,9 +78,9 @@ func command(t *testing.T, args ...string) (code int, stdout, stderr string) {
 // commandIn is command with more variables in the environment.
 func commandIn(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	p := launch(t, nil, env, args...)
+	p := spawn(t, nil, env, args...)
 	code = p.exit(t, patience)
-	return code, p.stdout.String(), p.stderr.String()
+	return code, p.Stdout.String(), p.Stderr.String()
 }
 
 // succeed runs the program and returns its output; it must exit with 0.
@@ -201,25 +98,14 @@ func succeed(t *testing.T, args ...string) string {
 func await(t testing.TB, limit time.Duration, what string, check func() error) time.Duration {
 	t.Helper()
 	start := time.Now()
-	ticker := time.NewTicker(pollPeriod)
-	defer ticker.Stop()
-	for {
-		err := check()
-		took := time.Since(start)
-		switch {
-		case took > limit && err == nil:
-			t.Fatalf("%s: after %v, later than %v", what, took, limit)
-		case took > limit:
-			t.Fatalf("%s: not within %v: %v", what, limit, err)
-		case err == nil:
-			return took
-		}
-		select {
-		case <-t.Context().Done():
-			t.Fatalf("%s: %v: %v", what, t.Context().Err(), err)
-		case <-ticker.C:
-		}
+	if err := launch.Await(t.Context(), limit, pollPeriod, check); err != nil {
+		t.Fatalf("%s: %v", what, err)
 	}
+	took := time.Since(start)
+	if took > limit {
+		t.Fatalf("%s: after %v, later than %v", what, took, limit)
+	}
+	return took
 }
 
 // hold checks that a condition holds all the time for a while.

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
@@ -162,26 +163,16 @@ func startAsPod(t *testing.T, program string, more ...string) string {
 	t.Helper()
 	args := append([]string{"agent", "--name", "a", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"}, more...)
 	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), program, args...)
-	var stdout, stderr journal
-	cmd.Env, cmd.Stdout, cmd.Stderr = cleanEnviron(), &stdout, &stderr
+	cmd.Env = launch.Environ()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: podUser, Gid: podUser, Groups: []uint32{podGroup}}}
-	must(t, cmd.Start())
-	ended := make(chan struct{}, 1)
-	go func() {
-		_ = cmd.Wait() // its output shows how it ended
-		ended <- struct{}{}
-	}()
-	up := false
-	await(t, patience, "the agent is up or has ended", func() error {
-		up = up || strings.Contains(stdout.String(), "\n")
-		if up || len(ended) > 0 {
-			return nil
-		}
-		return errors.New("neither yet")
-	})
-	_ = cmd.Process.Signal(syscall.SIGTERM) // it may have ended
-	<-ended
-	return stdout.String() + errorsOf(stderr.String())
+	p := launch.ForTest(t, cmd)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if _, err := p.FirstLine(ctx); err != nil && p.Running() {
+		t.Fatal(err)
+	}
+	p.Stop(syscall.SIGTERM)
+	return p.Stdout.String() + errorsOf(p.Stderr.String())
 }
 
 // errorsOf returns the error messages that a program printed on exit, without the log.

@@ -51,7 +51,7 @@ func playSerf(t *testing.T, binary string) {
 	}
 	launch := func(name string, host *netlab.Host) *serfAgent {
 		a := &serfAgent{name: name, binary: binary, host: host, events: filepath.Join(t.TempDir(), "events")}
-		a.process = launchProgram(t, binary, a.host, nil, "agent", "-node="+a.name, "-bind="+a.host.Addr().String(),
+		a.process = spawnProgram(t, binary, a.host, nil, "agent", "-node="+a.name, "-bind="+a.host.Addr().String(),
 			"-tag=role=web", "-event-handler=user:deploy=cat >>"+a.events, "-event-handler=query:load=echo load of "+a.name,
 			"-retry-join="+lab.Host(0).Addr().String(), "-retry-interval=1s")
 		return a
@@ -64,7 +64,7 @@ func playSerf(t *testing.T, binary string) {
 	sees := func(want string) func() error {
 		return func() error {
 			for _, a := range agents {
-				if got, err := a.members(t); a.running() && got != want {
+				if got, err := a.members(t); a.Running() && got != want {
 					return fmt.Errorf("%s sees %q, want %q: %w", a.name, got, want, err)
 				}
 			}
@@ -109,7 +109,7 @@ func playSerf(t *testing.T, binary string) {
 	took := await(t, time.Minute, "the cut heals", sees("s1 alive web, s2 alive web, s3 alive db"))
 	t.Logf("all agents list each other %v after the cut healed", took.Round(100*time.Millisecond))
 
-	last.kill()
+	last.Kill()
 	await(t, 2*time.Minute, "a crash is noticed", sees("s1 alive web, s2 alive web, s3 failed db"))
 	<-time.After(nameHold)
 	last = launch(last.name, lab.Host(3))
@@ -121,7 +121,7 @@ func playSerf(t *testing.T, binary string) {
 		return sees("s1 alive web, s2 alive web, s3 alive web")()
 	})
 	select {
-	case <-last.ended:
+	case <-last.Ended():
 		t.Fatal("the agent saw a name conflict with its former process, and quit")
 	case <-time.After(conflictVote):
 	}

@@ -56,7 +56,7 @@ func TestTheSmallerSideNeverCountsAsCurrent(t *testing.T) {
 
 	for range 2 { // the second start has only what the first has saved
 		for _, a := range small {
-			a.kill()
+			a.Kill()
 		}
 		for i, a := range small {
 			small[i] = a.plan.run(t)

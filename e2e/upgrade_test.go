@@ -18,6 +18,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
 	"github.com/hearsay-gossip/hearsay/internal/lab/releases"
 )
@@ -86,11 +87,7 @@ func buildRelease(t *testing.T, name string) string {
 		}
 		t.Fatalf("%v: %s", err, out)
 	}
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-o", program, "./cmd/hearsay")
-	build.Dir = source
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build release %s: %v\n%s", name, err, out)
-	}
+	must(t, launch.Build(t.Context(), source, program, "-trimpath"))
 	return program
 }
 
@@ -123,7 +120,7 @@ func (f *fleet) replace(i int, program, what string) {
 	f.judge.stop(i)
 	how := "killed"
 	if i == 1 {
-		gone.kill()
+		gone.Kill()
 	} else {
 		how = "stopped"
 		gone.signal(t, syscall.SIGTERM)

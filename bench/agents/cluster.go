@@ -3,7 +3,6 @@
 package agents
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -16,11 +15,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
 const (
@@ -51,7 +50,7 @@ func (s *site) workload(w harness.Workload, measure func(context.Context, *harne
 		if s.hearsay != "" {
 			return nil
 		}
-		return run(ctx, "go", "build", "-C", "..", "-o", j.Program, "./cmd/hearsay")
+		return launch.Build(ctx, "..", j.Program)
 	}
 	w.Measure = func(ctx context.Context, j harness.Job, f *harness.Figures) (err error) {
 		s.hearsay, s.nodes = cmp.Or(s.hearsay, j.Program), j.Nodes
@@ -75,9 +74,9 @@ func (s *site) consulFlag(flags *flag.FlagSet) {
 
 // agent is a host, and the process that runs on it.
 type agent struct {
-	name, ip, dir string
-	args          []string
-	cmd           *exec.Cmd
+	name, ip, dir   string
+	args            []string
+	*launch.Process // nil before the first start
 }
 
 // newAgent returns an agent that does not run yet. No two have the same name or address.
@@ -91,17 +90,9 @@ func (s *site) newAgent() *agent {
 
 func (a *agent) url(path string) string { return "http://" + a.ip + ":8500" + path }
 
-// stop sends a signal, and waits for the end of the process.
-func (a *agent) stop(signal syscall.Signal) {
-	if a.cmd != nil && a.cmd.Process != nil {
-		_ = a.cmd.Process.Signal(signal) // it may have ended
-		_ = a.cmd.Wait()
-	}
-}
-
 func kill(agents []*agent) {
 	for _, a := range agents {
-		a.stop(syscall.SIGKILL)
+		a.Kill()
 	}
 }
 
@@ -156,40 +147,30 @@ func (c *cluster) add(ctx context.Context) (*agent, error) {
 	for _, seed := range c.agents[:min(seeds, len(c.agents))] {
 		a.args = append(a.args, "--join", seed.ip+":7946")
 	}
-	if err := copyRing(c.image(), secret); err != nil {
+	if err := launch.CopyRing(c.image(), secret); err != nil {
 		return nil, err
 	}
 	return a, c.start(ctx, a)
 }
 
-func copyRing(from, to string) error {
-	key, err := os.ReadFile(filepath.Join(from, "ring.key"))
-	if err != nil {
-		return err
-	}
-	return errors.Join(os.MkdirAll(to, 0o700), os.WriteFile(filepath.Join(to, "ring.key"), key, 0o600))
-}
-
 // start runs an agent of hearsay, and returns when it is ready.
 func (c *cluster) start(ctx context.Context, a *agent) error {
-	a.cmd = exec.Command(c.program, a.args...)
+	cmd := exec.Command(c.program, a.args...)
 	if c.logged {
 		log, err := os.OpenFile(filepath.Join(a.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 		if err != nil {
 			return err
 		}
 		defer log.Close()
-		a.cmd.Stderr = log
+		cmd.Stderr = log
 	} else {
-		a.cmd.Stderr, a.cmd.Env = os.Stderr, append(os.Environ(), "HEARSAY_LOG_LEVEL=error")
+		cmd.Stderr, cmd.Env = os.Stderr, append(os.Environ(), "HEARSAY_LOG_LEVEL=error")
 	}
-	out, err := a.cmd.StdoutPipe()
-	if err := errors.Join(err, a.cmd.Start()); err != nil {
+	p, _, err := launch.Agent(ctx, cmd)
+	if err != nil {
 		return err
 	}
-	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil { // it prints a line when it answers
-		return fmt.Errorf("%s: %w", a.cmd, errors.Join(err, a.cmd.Wait()))
-	}
+	a.Process = p
 	return await(ctx, "GET", a.url("/readyz"), nil)
 }
 
@@ -205,15 +186,16 @@ func (s *site) startConsul(ctx context.Context) (*cluster, error) {
 	for i := range s.nodes {
 		a := s.newAgent()
 		c.agents = append(c.agents, a)
-		a.cmd = exec.Command(s.consul, "agent", "-node", a.name, "-data-dir", a.dir, "-bind", a.ip, "-client", a.ip, "-retry-join", c.agents[0].ip,
+		cmd := exec.Command(s.consul, "agent", "-node", a.name, "-data-dir", a.dir, "-bind", a.ip, "-client", a.ip, "-retry-join", c.agents[0].ip,
 			"-retry-interval", "1s", "-hcl", "disable_update_check = true", "-hcl", "performance { raft_multiplier = 1 }")
 		if i < servers {
-			a.cmd.Args = append(a.cmd.Args, "-server", "-bootstrap-expect", fmt.Sprint(min(servers, s.nodes)))
+			cmd.Args = append(cmd.Args, "-server", "-bootstrap-expect", fmt.Sprint(min(servers, s.nodes)))
 		}
 		if s.conns > 0 {
-			a.cmd.Args = append(a.cmd.Args, "-hcl", fmt.Sprintf("limits { http_max_conns_per_client = %d }", s.conns))
+			cmd.Args = append(cmd.Args, "-hcl", fmt.Sprintf("limits { http_max_conns_per_client = %d }", s.conns))
 		}
-		if err := a.cmd.Start(); err != nil {
+		var err error
+		if a.Process, err = launch.Start(cmd); err != nil {
 			return nil, err
 		}
 	}
@@ -262,7 +244,7 @@ func costSoFar(agents ...*agent) (sum cost) {
 }
 
 // proc returns the path of a file that Linux keeps about the process.
-func (a *agent) proc(name string) string { return fmt.Sprintf("/proc/%d/%s", a.cmd.Process.Pid, name) }
+func (a *agent) proc(name string) string { return fmt.Sprintf("/proc/%d/%s", a.Pid(), name) }
 
 // numberIn returns the number behind a label in a file of /proc; 0 if the thread or process is gone.
 func numberIn(file, label string) (n int64) {
@@ -306,12 +288,6 @@ func send(ctx context.Context, method, url string, body []byte) error {
 }
 
 // await repeats a request until it succeeds, for ten minutes at most.
-func await(ctx context.Context, method, url string, body []byte) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
-	defer cancel()
-	late := harness.Until(ctx, 50*time.Millisecond, url+" answers", func() bool {
-		err = send(ctx, method, url, body)
-		return err == nil
-	})
-	return errors.Join(late, err)
+func await(ctx context.Context, method, url string, body []byte) error {
+	return launch.Await(ctx, 10*time.Minute, 50*time.Millisecond, func() error { return send(ctx, method, url, body) })
 }

@@ -77,7 +77,7 @@ func (c *cluster) failures(ctx context.Context, f *harness.Figures) error {
 		signal syscall.Signal
 	}{{"killed", syscall.SIGKILL}, {"frozen", syscall.SIGSTOP}} {
 		victim, left := c.agents[len(c.agents)-2-n], len(c.agents)-1-n
-		took, err := timed(ctx, func() error { return victim.cmd.Process.Signal(how.signal) }, []*agent{c.last()}, returns(passing, left*instancesEach))
+		took, err := timed(ctx, func() error { return victim.Signal(how.signal) }, []*agent{c.last()}, returns(passing, left*instancesEach))
 		if err != nil {
 			return err
 		}

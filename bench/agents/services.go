@@ -95,7 +95,7 @@ func (c *cluster) healthChanges(ctx context.Context, changes, instances int, wat
 func (c *cluster) killLast(ctx context.Context, f *harness.Figures) error {
 	victim := c.last()
 	c.agents = c.agents[:len(c.agents)-1]
-	took, err := timed(ctx, victim.cmd.Process.Kill, c.agents, seesDie(victim), returns(listed, len(c.agents)), lacksName(victim))
+	took, err := timed(ctx, victim.Cmd.Process.Kill, c.agents, seesDie(victim), returns(listed, len(c.agents)), lacksName(victim))
 	if err != nil {
 		return err
 	}

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
 // lasting is how many hosts are never replaced. They are the seeds, the clients ask them, and their use of
@@ -178,7 +179,7 @@ func (r *soak) upgrade(ctx context.Context) error {
 		if i < lasting {
 			r.upgrading.Lock()
 		}
-		a.stop(syscall.SIGTERM)
+		a.Stop(syscall.SIGTERM)
 		err := r.start(ctx, a)
 		if i < lasting {
 			r.upgrading.Unlock()
@@ -222,7 +223,7 @@ func ending(turn int) syscall.Signal {
 func (r *soak) replace(ctx context.Context) (err error) {
 	i := lasting + rand.IntN(len(r.agents)-lasting)
 	old := r.agents[i]
-	old.stop(ending(r.replaced))
+	old.Stop(ending(r.replaced))
 	if err := errors.Join(r.webs[old].Close(), os.RemoveAll(old.dir)); err != nil {
 		return err
 	}
@@ -240,14 +241,14 @@ func (r *soak) replace(ctx context.Context) (err error) {
 func (r *soak) rotateKey(ctx context.Context) error {
 	away := r.agents[len(r.agents)-len(r.agents)/4:]
 	for i, a := range away {
-		a.stop(ending(i))
+		a.Stop(ending(i))
 	}
 	at := r.agents[r.rotations%lasting]
 	r.rotations++
 	if err := run(ctx, r.program, "keys", "rotate", "--yes", "--http", at.url("")); err != nil {
 		return err
 	}
-	err := copyRing(filepath.Join(at.dir, "data"), r.image())
+	err := launch.CopyRing(filepath.Join(at.dir, "data"), r.image())
 	started := time.Now()
 	err = errors.Join(err, each(away, func(a *agent) error { return r.start(ctx, a) }))
 	r.slowestReturn = max(r.slowestReturn, time.Since(started))

@@ -10,7 +10,6 @@ import (
 	"io"
 	"math"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -21,6 +20,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
@@ -92,8 +92,7 @@ func hearsayStarter(program string) starter {
 			}
 		}
 		secret := filepath.Join(c.dir, name, "secret")
-		key, err := os.ReadFile(filepath.Join(image, "ring.key"))
-		if err := errors.Join(err, os.MkdirAll(secret, 0o700), os.WriteFile(filepath.Join(secret, "ring.key"), key, 0o600)); err != nil {
+		if err := launch.CopyRing(image, secret); err != nil {
 			return nil, err
 		}
 		host := c.lab.Host(index)

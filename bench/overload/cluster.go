@@ -1,7 +1,6 @@
 package overload
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
@@ -97,23 +97,21 @@ func (c *cluster) form(ctx context.Context, start starter) error {
 
 // launch starts the process of a node, and passes on the lines that it prints. Its end fails the measurement.
 func (c *cluster) launch(cmd *exec.Cmd, said func(line string)) error {
-	out, err := cmd.StdoutPipe()
+	var last string
+	cmd.Stdout = launch.Lines(func(line string) {
+		last = line
+		said(line)
+	})
+	cmd.Stderr = cmd.Stdout
+	p, err := launch.Start(cmd)
 	if err != nil {
 		return err
 	}
-	cmd.Stderr = cmd.Stdout
-	if err := cmd.Start(); err != nil {
-		return err
-	}
 	index := len(c.pids)
-	c.pids = append(c.pids, cmd.Process.Pid)
+	c.pids = append(c.pids, p.Pid())
 	c.running.Go(func() {
-		var last string
-		for lines := bufio.NewScanner(out); lines.Scan(); {
-			last = lines.Text()
-			said(last)
-		}
-		c.fail(errors.Join(fmt.Errorf("node %d has ended after %q", index, last), cmd.Wait()))
+		status := p.Wait()
+		c.fail(errors.Join(fmt.Errorf("node %d has ended after %q", index, last), status))
 	})
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/bench/system"
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
@@ -67,8 +68,7 @@ func Workload() harness.Workload {
 			if err := s.supported(); err != nil || j.System != "hearsay" || s.program != "" {
 				return err
 			}
-			_, err := harness.Output(exec.CommandContext(ctx, "go", "build", "-C", "..", "-o", j.Program, "./cmd/hearsay"))
-			return err
+			return launch.Build(ctx, "..", j.Program)
 		},
 		Measure: func(ctx context.Context, j harness.Job, f *harness.Figures) error {
 			if index, err := strconv.Atoi(os.Getenv(nodeVariable)); err == nil {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"os"
@@ -10,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
@@ -30,30 +30,23 @@ func TestACrashedAgentAbortsWithoutACoreDump(t *testing.T) {
 			defer cancel()
 			cmd := exec.CommandContext(ctx, "sh", "-c",
 				`ulimit -c "$(ulimit -Hc)" && exec hearsay agent --dev --name a --bind 127.0.0.1:0 --http 127.0.0.1:0 --dns off`)
-			var log strings.Builder
-			cmd.Dir, cmd.Env, cmd.Stderr = t.TempDir(), append(os.Environ(), "GOTRACEBACK="+c.traceback), &log
-			out, err := cmd.StdoutPipe()
+			cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "GOTRACEBACK="+c.traceback)
+			p, _, err := launch.Agent(ctx, cmd)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
-			if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
-				t.Errorf("the agent does not start: %v", err)
-			}
-			if err := cmd.Process.Signal(c.signal); err != nil {
+			if err := p.Signal(c.signal); err != nil {
 				t.Error(err)
 			}
-			ended := cmd.Wait()
+			ended := p.Wait()
 			status := cmd.ProcessState.Sys().(syscall.WaitStatus)
 			// Go's runtime may itself fault while it prints the stack of a goroutine that is running.
-			faulted := status.Signal() == syscall.SIGSEGV && strings.Contains(log.String(), "\ngoroutine ")
+			faulted := status.Signal() == syscall.SIGSEGV && strings.Contains(p.Stderr.String(), "\ngoroutine ")
 			if status.Signal() != syscall.SIGABRT && !faulted || status.CoreDump() {
 				t.Errorf("the agent ends with %v, want SIGABRT and no core dump", ended)
 			}
-			if !faulted && !strings.Contains(log.String(), "\ngoroutine 1 ") {
-				t.Errorf("the log lacks the stacks:\n%s", &log)
+			if !faulted && !strings.Contains(p.Stderr.String(), "\ngoroutine 1 ") {
+				t.Errorf("the log lacks the stacks:\n%s", &p.Stderr)
 			}
 		})
 	}
@@ -63,31 +56,27 @@ func TestAnAgentOutlivesTheReaderOfItsLog(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), scriptTime)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "hearsay", strings.Fields("agent --dev --name a --bind 127.0.0.1:0 --http 127.0.0.1:0 --dns off")...)
-	out, outErr := cmd.StdoutPipe()
-	log, logErr := cmd.StderrPipe()
-	if err := errors.Join(outErr, logErr, log.Close(), cmd.Start()); err != nil {
+	log, err := cmd.StderrPipe()
+	if err := errors.Join(err, log.Close()); err != nil {
 		t.Fatal(err)
 	}
-	_, started := bufio.NewReader(out).ReadString('\n')
-	if err := errors.Join(started, cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); err != nil {
+	p, _, err := launch.Agent(ctx, cmd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(p.Signal(syscall.SIGTERM), p.Wait()); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestAMissingServiceDirectoryIsNoWrongSetting(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "hearsay", strings.Fields("agent --dev --name a --bind 127.0.0.1:0 --http 127.0.0.1:0 --dns off --service-dir none")...)
-	var log strings.Builder
-	cmd.Stderr = &log
-	out, err := cmd.StdoutPipe()
+	p, said, err := launch.Agent(t.Context(), cmd)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	line, _ := bufio.NewReader(out).ReadString('\n')
-	_ = cmd.Process.Signal(syscall.SIGTERM) // Wait tells if it has ended before
-	if err := cmd.Wait(); err != nil || !strings.HasPrefix(line, "node a ") || !strings.Contains(log.String(), "service-dir") {
-		t.Errorf("%v: %s%s", err, line, &log)
+	_ = p.Signal(syscall.SIGTERM) // Wait tells if it has ended before
+	if err := p.Wait(); err != nil || said.Name != "a" || !strings.Contains(p.Stderr.String(), "service-dir") {
+		t.Errorf("%v: %s", err, p.Tail())
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
@@ -25,7 +26,7 @@ func TestScripts(t *testing.T) {
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("COLUMNS", "80")
 			e.Setenv("SOCKET", ports.Socket(t))
-			e.Values[agentsKey{}] = &agents{env: e, running: make(map[string]*process)}
+			e.Values[agentsKey{}] = &agents{env: e, running: make(map[string]*launch.Process)}
 			return nil
 		},
 		Condition: func(name string) (bool, error) {

@@ -1,10 +1,9 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -13,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -21,6 +19,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
 )
 
@@ -33,50 +32,18 @@ type agentsKey struct{}
 // agents are the processes that a script has started.
 type agents struct {
 	env     *testscript.Env
-	running map[string]*process
+	running map[string]*launch.Process
 }
 
 func agentsOf(ts *testscript.TestScript) *agents { return ts.Value(agentsKey{}).(*agents) }
 
-func (a *agents) named(ts *testscript.TestScript, name string) *process {
+func (a *agents) named(ts *testscript.TestScript, name string) *launch.Process {
 	p := a.running[name]
 	if p == nil {
 		ts.Fatalf("no agent %s was started", name)
 	}
 	return p
 }
-
-// process is one running agent.
-type process struct {
-	cmd    *exec.Cmd
-	log    lines
-	exited chan struct{}
-}
-
-// lines collects standard error, and can be searched while it is written.
-type lines struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-	more chan struct{} // receives a value after each write; closed at the end
-}
-
-func (l *lines) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	select {
-	case l.more <- struct{}{}:
-	default:
-	}
-	return l.text.Write(b)
-}
-
-func (l *lines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
-}
-
-var startupLine = regexp.MustCompile(`^node (\S+)  id ([0-9a-f]{32})  gossip (\S+)  http (\S+)  cluster ([0-9a-f]{32})\n$`)
 
 // start NAME FLAG... runs "hearsay agent --name NAME" on free ports of the
 // loopback interface, unless the flags say otherwise, waits for the line that it
@@ -95,35 +62,20 @@ func cmdStart(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	binary, err := exec.LookPath("hearsay") // where testscript.Main has put it
 	ts.Check(err)
-	p := &process{cmd: exec.Command(binary, all...), exited: make(chan struct{}), log: lines{more: make(chan struct{}, 1)}}
-	p.cmd.Dir, p.cmd.Stderr = ts.Getenv("WORK"), &p.log
-	p.cmd.Env = append(slices.Clone(a.env.Vars), "HEARSAY_LOG_FORMAT="+ts.Getenv("HEARSAY_LOG_FORMAT"), "RUNTIME_DIRECTORY="+ts.Getenv("RUNTIME_DIRECTORY"))
-	stdout, err := p.cmd.StdoutPipe()
+	cmd := exec.Command(binary, all...)
+	cmd.Dir = ts.Getenv("WORK")
+	cmd.Env = append(slices.Clone(a.env.Vars), "HEARSAY_LOG_FORMAT="+ts.Getenv("HEARSAY_LOG_FORMAT"), "RUNTIME_DIRECTORY="+ts.Getenv("RUNTIME_DIRECTORY"))
+	p, said, err := launch.Agent(t.Context(), cmd)
 	ts.Check(err)
-	ts.Check(p.cmd.Start())
+	ts.Defer(p.Kill)
 	a.running[name] = p
-	line, err := bufio.NewReader(stdout).ReadString('\n')
-	go func() {
-		_ = p.cmd.Wait() // the exit status is read from ProcessState
-		close(p.exited)
-		close(p.log.more)
-	}()
-	ts.Defer(func() {
-		_ = p.cmd.Process.Kill() // it may have ended
-		<-p.exited
-	})
-	m := startupLine.FindStringSubmatch(line)
-	if m == nil {
-		<-p.exited
-		ts.Fatalf("agent %s printed %q, %v; its log:\n%s", name, line, err, p.log.String())
+	if !slices.Contains(all, said.Name) {
+		ts.Fatalf("agent %s calls itself %s", name, said.Name)
 	}
-	if !slices.Contains(all, m[1]) {
-		ts.Fatalf("agent %s calls itself %s", name, m[1])
-	}
-	ts.Setenv(name+"_ID", m[2])
-	ts.Setenv(name+"_GOSSIP", m[3])
-	ts.Setenv(name+"_HTTP", m[4])
-	ts.Setenv("CLUSTER", m[5])
+	ts.Setenv(name+"_ID", said.ID)
+	ts.Setenv(name+"_GOSSIP", said.Gossip)
+	ts.Setenv(name+"_HTTP", said.HTTP)
+	ts.Setenv("CLUSTER", said.Cluster)
 }
 
 // signal NAME TERM|INT|KILL|HUP sends a signal and, except for HUP, waits for the agent
@@ -132,18 +84,15 @@ func cmdSignal(ts *testscript.TestScript, _ bool, args []string) {
 	p := agentsOf(ts).named(ts, args[0])
 	signals := map[string]os.Signal{"TERM": syscall.SIGTERM, "INT": os.Interrupt, "KILL": os.Kill, "HUP": syscall.SIGHUP}
 	if s := signals[args[1]]; s != nil {
-		ts.Check(p.cmd.Process.Signal(s))
+		ts.Check(p.Signal(s))
 	}
 	if args[1] == "HUP" {
 		return
 	}
-	select {
-	case <-p.exited:
-	case <-time.After(scriptTime):
-		ts.Fatalf("agent %s does not end", args[0])
-	}
-	if code := p.cmd.ProcessState.ExitCode(); args[1] != "KILL" && code != 0 {
-		ts.Fatalf("agent %s ended with %d; its log:\n%s", args[0], code, p.log.String())
+	code, err := p.ExitCode(scriptTime)
+	ts.Check(err)
+	if args[1] != "KILL" && code != 0 {
+		ts.Fatalf("agent %s ended with %d; its log:\n%s", args[0], code, p.Tail())
 	}
 }
 
@@ -195,20 +144,13 @@ func cmdStreams(ts *testscript.TestScript, _ bool, args []string) {
 // estimate may become unknown again between two commands.
 func cmdPrinted(ts *testscript.TestScript, _ bool, args []string) {
 	pattern := regexp.MustCompile("(?m)" + args[0])
-	late := time.After(scriptTime)
-	pause := time.NewTicker(100 * time.Millisecond)
-	defer pause.Stop()
-	for {
+	ts.Check(launch.Await(context.Background(), scriptTime, 100*time.Millisecond, func() error {
 		err := ts.Exec("hearsay", args[1:]...)
-		if err == nil && pattern.MatchString(ts.ReadFile("stdout")) {
-			return
+		if err == nil && !pattern.MatchString(ts.ReadFile("stdout")) {
+			return fmt.Errorf("hearsay %s does not print %q", strings.Join(args[1:], " "), args[0])
 		}
-		select {
-		case <-pause.C:
-		case <-late:
-			ts.Fatalf("hearsay %s does not print %q: %v", strings.Join(args[1:], " "), args[0], err)
-		}
-	}
+		return err
+	}))
 }
 
 // reported NAME MEMBER waits until an agent has looked at a report on a member.
@@ -252,18 +194,9 @@ func untilAgent(ts *testscript.TestScript, name string, question func(context.Co
 
 // logged NAME PATTERN waits until the log of an agent has a line that matches.
 func cmdLogged(ts *testscript.TestScript, _ bool, args []string) {
-	p, pattern := agentsOf(ts).named(ts, args[0]), regexp.MustCompile(args[1])
-	late := time.After(scriptTime)
-	for !pattern.MatchString(p.log.String()) {
-		select {
-		case _, open := <-p.log.more:
-			if !open && !pattern.MatchString(p.log.String()) {
-				ts.Fatalf("agent %s ended without %q in its log:\n%s", args[0], args[1], p.log.String())
-			}
-		case <-late:
-			ts.Fatalf("no %q in the log of agent %s:\n%s", args[1], args[0], p.log.String())
-		}
-	}
+	ctx, cancel := context.WithTimeout(context.Background(), scriptTime)
+	defer cancel()
+	ts.Check(agentsOf(ts).named(ts, args[0]).Logged(ctx, regexp.MustCompile(args[1])))
 }
 
 // http NAME STATUS PATH prints what an agent serves at a path.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
 // An agent that runs under systemd notifies it of each change of state.
@@ -36,13 +37,10 @@ func TestSystemdIsNotified(t *testing.T) {
 	}
 	cmd := exec.Command("hearsay", "agent", "--dev", "--name", "a", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--dns", "off")
 	cmd.Env = append(os.Environ(), "NOTIFY_SOCKET="+socket.LocalAddr().String(), "WATCHDOG_USEC=20000")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = cmd.Process.Kill() }() // it may have ended
+	p := launch.ForTest(t, cmd)
 	signal := func(s os.Signal) {
 		t.Helper()
-		if err := cmd.Process.Signal(s); err != nil {
+		if err := p.Signal(s); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -71,7 +69,7 @@ func TestSystemdIsNotified(t *testing.T) {
 	await(`READY=1`)
 	signal(syscall.SIGTERM)
 	await(`STOPPING=1`)
-	if err := cmd.Wait(); err != nil {
+	if err := p.Wait(); err != nil {
 		t.Error(err)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
 const deleteAgents = "kubectl delete pods -l app.kubernetes.io/instance=hearsay"
@@ -225,8 +227,7 @@ func (o *operator) playMemberOutside() {
 	// It has no seeds, so only the pod's command can bring the two together.
 	outside := exec.CommandContext(o.t.Context(), "hearsay", "agent", "--name=outside", "--secret=secret", "--dns=off")
 	outside.Dir = o.dir
-	must(o.t, outside.Start())
-	o.t.Cleanup(func() { _ = outside.Wait() }) // it was killed
+	launch.ForTest(o.t, outside)
 	o.run("hearsay info --ready --wait 2m; hearsay kv put mode outside\n" + o.guide("Members outside Kubernetes"))
 	o.await(func() error { return o.read(&o.agents()[0], "/v1/kv/mode", new(any)) })
 }

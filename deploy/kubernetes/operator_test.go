@@ -21,6 +21,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
 const clusterPatience = 5 * time.Minute // as long as Helm waits
@@ -139,13 +141,7 @@ func (o *operator) choosePod() string {
 
 func (o *operator) await(check func() error) {
 	o.t.Helper()
-	end := time.Now().Add(clusterPatience)
-	for ticks := time.Tick(time.Second); ; <-ticks {
-		if err := check(); err == nil || time.Now().After(end) {
-			must(o.t, err)
-			return
-		}
-	}
+	must(o.t, launch.Await(context.Background(), clusterPatience, time.Second, check))
 }
 
 // pods returns the pods with a label that have an address, and are not being deleted.

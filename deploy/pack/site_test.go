@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
@@ -238,14 +239,8 @@ func removeCgroup(dir string) error {
 // await repeats check until it succeeds.
 func await(t *testing.T, what string, check func() error) {
 	t.Helper()
-	bound := inTime(t, patience)
-	ticks, limit := time.Tick(period), time.After(bound)
-	for err := check(); err != nil; err = check() {
-		select {
-		case <-ticks:
-		case <-limit:
-			t.Fatalf("not after %v: %s: %v", bound, what, err)
-		}
+	if err := launch.Await(context.Background(), inTime(t, patience), period, check); err != nil {
+		t.Fatalf("%s: %v", what, err)
 	}
 }
 

@@ -1,19 +1,16 @@
 package browser
 
 import (
-	"bufio"
-	"bytes"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
 // agents is the number of agents in the cluster.
@@ -23,11 +20,8 @@ const agents = 25
 type agent struct {
 	name, gossip, http string
 	args               []string
-	cmd                *exec.Cmd
-	log                bytes.Buffer
+	*launch.Process
 }
-
-var announced = regexp.MustCompile(`gossip (\S+)\s+http (\S+)`)
 
 // cluster builds the program and starts agents in three zones. They stop when the test
 // ends.
@@ -52,13 +46,12 @@ func cluster(t *testing.T) []*agent {
 			seed = a.gossip
 		}
 		all = append(all, a)
-		t.Cleanup(func() {
-			a.kill(t)
-			if t.Failed() && i == 0 {
-				t.Logf("%s:\n%s", a.name, a.log.String())
-			}
-		})
 	}
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("%s:\n%s", all[0].name, all[0].Tail())
+		}
+	})
 	return all
 }
 
@@ -71,7 +64,9 @@ func program(t *testing.T) string {
 		return *built
 	}
 	binary := filepath.Join(t.TempDir(), "hearsay")
-	run(t, filepath.Join("..", ".."), "go", "build", "-o", binary, "./cmd/hearsay")
+	if err := launch.Build(t.Context(), "../..", binary); err != nil {
+		t.Fatal(err)
+	}
 	return binary
 }
 
@@ -84,32 +79,17 @@ func run(t *testing.T, dir, program string, args ...string) {
 	}
 }
 
-// start runs the agent.
+// start runs the agent until the test ends. It may be called again after a kill.
 func (a *agent) start(t *testing.T) {
 	t.Helper()
-	a.cmd = exec.Command(a.args[0], a.args[1:]...)
-	a.cmd.Stderr = &a.log
-	out, err := a.cmd.StdoutPipe()
+	p, said, err := launch.Agent(t.Context(), exec.Command(a.args[0], a.args[1:]...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := a.cmd.Start(); err != nil {
-		t.Fatal(err)
+	if a.Process == nil { // so that it outlives the pages that are opened later
+		t.Cleanup(func() { a.Kill() })
 	}
-	line, err := bufio.NewReader(out).ReadString('\n')
-	found := announced.FindStringSubmatch(line)
-	if err != nil || found == nil {
-		t.Fatalf("%s: %q, %v: %s", a.name, line, err, a.log.String())
-	}
-	a.gossip, a.http = found[1], found[2]
-}
-
-func (a *agent) kill(t *testing.T) {
-	t.Helper()
-	if err := a.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		t.Errorf("%s: %v", a.name, err)
-	}
-	_ = a.cmd.Wait() // it was killed
+	a.Process, a.gossip, a.http = p, said.Gossip, said.HTTP
 }
 
 // put sends a request that has to succeed.

@@ -55,7 +55,7 @@ func TestDashboard(t *testing.T) {
 		victim.put(t, "/v1/agent/check/register", `{"Name": "disk`+strconv.Itoa(i)+`", "TTL": "1h"}`)
 	}
 	p.visit("", "and 11 other checks")
-	victim.kill(t)
+	victim.Kill()
 	p.shows("It does not answer any member.")
 	p.shows("This service has no healthy instance left: 1 lost.")
 	p.wait("a dead host is one line, and so is its service backup", `document.querySelectorAll(".troubles li").length === 4 && !document.querySelector(".troubles").innerText.includes("disk")`)
@@ -69,7 +69,7 @@ func TestDashboard(t *testing.T) {
 	// An open page keeps working after its agent restarts.
 	p.visit("")
 	p.setAway(true)
-	first.kill(t)
+	first.Kill()
 	p.shows("The agent does not answer")
 	for i, arg := range first.args {
 		if arg == "--http" {

@@ -1,7 +1,6 @@
 package browser
 
 import (
-	"bufio"
 	"flag"
 	"fmt"
 	"os"
@@ -12,6 +11,8 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
 var pictures = flag.String("pictures", "", "write the pictures of the documentation to this folder")
@@ -20,32 +21,23 @@ var pageAddress = regexp.MustCompile(`http://(\S+)/ui/`)
 
 // TestDemo presses each button of a demonstration, and waits for what follows on the page.
 func TestDemo(t *testing.T) {
-	demo := exec.Command(program(t), "demo", "--http", "127.0.0.1:0")
-	demo.Stderr = os.Stderr
-	out, err := demo.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	cmd := exec.Command(program(t), "demo", "--http", "127.0.0.1:0")
 	began := time.Now()
-	if err := demo.Start(); err != nil {
-		t.Fatal(err)
-	}
+	demo := launch.ForTest(t, cmd)
 	t.Cleanup(func() {
-		if err := demo.Process.Signal(os.Interrupt); err != nil {
+		if err := demo.Signal(os.Interrupt); err != nil {
 			t.Error(err)
 		}
 		if err := demo.Wait(); err != nil {
 			t.Errorf("an interrupted demo ends with %v", err)
 		}
 	})
-	lines := bufio.NewReader(out)
-	line, err := lines.ReadString('\n')
+	line, err := demo.FirstLine(t.Context())
 	found := pageAddress.FindStringSubmatch(line)
 	if err != nil || found == nil {
 		t.Fatalf("%q, %v: no address", line, err)
 	}
 	t.Logf("address after %v", time.Since(began).Round(time.Millisecond))
-	go func() { _, _ = lines.WriteTo(os.Stderr) }() // ends with the process
 
 	p := open(t, &agent{http: found[1]})
 	call(p, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{Width: 1360, Height: 820, DeviceScaleFactor: 1})

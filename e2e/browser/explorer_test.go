@@ -17,12 +17,10 @@ import (
 // TestExplorer uses the explorer of an agent, and the one that "hearsay sim page" writes.
 func TestExplorer(t *testing.T) {
 	dir := t.TempDir()
-	binary := filepath.Join(dir, "hearsay")
-	run(t, filepath.Join("..", ".."), "go", "build", "-o", binary, "./cmd/hearsay")
+	binary := program(t)
 	t.Run("of an agent", func(t *testing.T) {
 		a := &agent{name: "n1", args: []string{binary, "agent", "--dev", "--name", "n1", "--dns", "off", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"}}
 		a.start(t)
-		t.Cleanup(func() { a.kill(t) })
 		p := open(t, a)
 		p.shows("n1 sees 1 live member")
 		p.wait("the dashboard leads to the explorer", `document.querySelector("nav a:last-child").href === "`+p.origin+`/ui/sim/"`)

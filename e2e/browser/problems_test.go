@@ -13,7 +13,6 @@ func TestDashboardShowsProblems(t *testing.T) {
 		program(t), "agent", "--name", "n1", "--dev", "--dns", "off", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data", data,
 	}}
 	a.start(t)
-	t.Cleanup(func() { a.kill(t) })
 	p := open(t, a)
 	p.shows("n1 sees 1 live member")
 	const none = `document.querySelector("#notes li") === null`

@@ -24,7 +24,6 @@ func TestTheDashboardWorksBehindAProxyWithAPassword(t *testing.T) {
 				binary, "agent", "--dev", "--name", "n1", "--dns", "off", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", protection, "--token-file", file,
 			}}
 			a.start(t)
-			t.Cleanup(func() { a.kill(t) })
 			forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: a.http})
 			proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if _, password, _ := r.BasicAuth(); password != "test" {

@@ -17,7 +17,6 @@ func TestThePageNamesAnotherAgentsProblemAndItsOwnSilence(t *testing.T) {
 			binary, "agent", "--name", name, "--secret", filepath.Join(dir, "secret"), "--dns", "off", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0",
 		}, more...)}
 		a.start(t)
-		t.Cleanup(func() { a.kill(t) })
 		return a
 	}
 	token := filepath.Join(dir, "token")
@@ -29,7 +28,7 @@ func TestThePageNamesAnotherAgentsProblemAndItsOwnSilence(t *testing.T) {
 	p := open(t, first)
 	p.shows("n1 sees 2 live members")
 	signal := func(s syscall.Signal) {
-		if err := first.cmd.Process.Signal(s); err != nil {
+		if err := first.Signal(s); err != nil {
 			t.Fatal(err)
 		}
 	}

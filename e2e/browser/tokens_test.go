@@ -20,7 +20,6 @@ func TestTheDashboardWorksWithRules(t *testing.T) {
 		binary, "agent", "--dev", "--name", "n1", "--dns", "off", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--acl", "enforce", "--token-file", file,
 	}}
 	a.start(t)
-	t.Cleanup(func() { a.kill(t) })
 	const rules = `agent_prefix "" { policy = "read" } node "n1" { policy = "read" } service "web" { policy = "read" } key_prefix "open" { policy = "read" }`
 	for _, write := range [][2]string{
 		{"acl/policy", `{"Name": "p", "Rules": ` + quote(rules) + `}`},

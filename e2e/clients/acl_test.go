@@ -36,18 +36,13 @@ type side struct {
 func consulSide(t *testing.T) *side {
 	t.Helper()
 	const host = "127.0.0.61"
-	run := exec.Command(realConsul(t), "agent", "-dev", "-node", "node-self", "-bind", host, "-client", host, "-log-level", "err", "-hcl", fmt.Sprintf(`
+	spawn(t, realConsul(t), "agent", "-dev", "-node", "node-self", "-bind", host, "-client", host, "-log-level", "err", "-hcl", fmt.Sprintf(`
 		disable_update_check = true
 		connect { enabled = false }
 		ports { http = 8561, dns = 8661, grpc = -1, server = 8361, serf_lan = 8362, serf_wan = 8363 }
 		encrypt = "AAAAAAAAAAAAAAAAAAAAAA=="
 		primary_datacenter = "dc1"
 		acl { enabled = true, default_policy = "deny", tokens { master = %[1]q, agent = %[1]q } }`, managementSecret))
-	must(t, run.Start())
-	t.Cleanup(func() {
-		_ = run.Process.Kill()
-		_ = run.Wait() // it was killed
-	})
 	return sideOf(t, &agent{http: host + ":8561", dns: host + ":8661"})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/certs"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
 // The number of phases for which a fault lasts.
@@ -78,9 +79,7 @@ func TestAlertsFireForFaultsOfTheCluster(t *testing.T) {
 	stranger.kill()
 
 	older := filepath.Join(t.TempDir(), "hearsay")
-	if out, err := exec.Command("go", "build", "-C", "../..", "-ldflags=-X main.release=v0.0.1", "-o", older, "./cmd/hearsay").CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v: %s", err, out)
-	}
+	must(t, launch.Build(t.Context(), "../..", older, "-ldflags=-X main.release=v0.0.1"))
 	old := another(t, "old", older, "--secret", filepath.Join(dir, "secret"), "--join", a.gossip)
 	fires(t, "HearsayVersionsDiffer", well, forADay, a, old)
 

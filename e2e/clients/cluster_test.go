@@ -1,8 +1,6 @@
 package clients
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -10,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -19,6 +16,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
@@ -29,12 +27,7 @@ var binary = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	path := filepath.Join(dir, "hearsay")
-	build := exec.Command("go", "build", "-o", path, "./cmd/hearsay")
-	build.Dir = filepath.Join("..", "..")
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build: %w: %s", err, out)
-	}
-	return path, nil
+	return path, launch.Build(context.Background(), "../..", path)
 })
 
 func TestMain(m *testing.M) {
@@ -63,17 +56,10 @@ func tool(t *testing.T, name string) string {
 	return path
 }
 
-// launch runs a program until the test ends.
-func launch(t *testing.T, name string, args ...string) *exec.Cmd {
+// spawn runs a program until the test ends.
+func spawn(t *testing.T, name string, args ...string) *launch.Process {
 	t.Helper()
-	run := exec.Command(name, args...)
-	run.Stderr = t.Output()
-	must(t, run.Start())
-	t.Cleanup(func() {
-		_ = run.Process.Kill()
-		_ = run.Wait() // it was killed
-	})
-	return run
+	return launch.ForTest(t, exec.Command(name, args...))
 }
 
 // agent is a process of the cluster.
@@ -81,17 +67,14 @@ type agent struct {
 	t       *testing.T
 	name    string
 	args    []string
-	cmd     *exec.Cmd
+	process *launch.Process
 	gossip  string
 	http    string
 	dns     string
-	log     *bytes.Buffer
 	client  *api.Client
 	host    *netlab.Host // where it runs; nil: on this one
 	program string       // empty: that of the checkout
 }
-
-var announced = regexp.MustCompile(`gossip (\S+)\s+http ([^\s,]+)`)
 
 // start runs the agent. On a restart it uses the same addresses as before.
 func (a *agent) start() {
@@ -102,24 +85,14 @@ func (a *agent) start() {
 	}
 	path = cmp.Or(a.program, path)
 	args := append([]string{"agent", "--name", a.name, "--network", "local"}, a.args...)
-	if a.cmd = exec.Command(path, args...); a.host != nil {
-		a.cmd = a.host.Command(context.Background(), path, args...)
+	cmd := exec.Command(path, args...)
+	if a.host != nil {
+		cmd = a.host.Command(context.Background(), path, args...)
 	}
-	a.log = &bytes.Buffer{}
-	a.cmd.Stderr = a.log
-	out, err := a.cmd.StdoutPipe()
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	if err := a.cmd.Start(); err != nil {
-		a.t.Fatal(err)
-	}
-	line, err := bufio.NewReader(out).ReadString('\n')
-	found := announced.FindStringSubmatch(line)
-	if err != nil || found == nil {
-		a.t.Fatalf("%s: %q, %v: %s", a.name, line, err, a.log)
-	}
-	a.gossip, a.http = found[1], found[2]
+	p, said, err := launch.Agent(context.Background(), cmd)
+	must(a.t, err)
+	a.process, a.gossip = p, said.Gossip
+	a.http, _, _ = strings.Cut(said.HTTP, ",")
 	reach := &api.Config{Address: a.http}
 	if a.host != nil {
 		reach.HttpClient = a.host.HTTPClient()
@@ -136,7 +109,7 @@ func (a *agent) offerWeb(port int) {
 	a.t.Cleanup(func() {
 		a.kill()
 		if a.t.Failed() {
-			a.t.Logf("%s:\n%s", a.name, a.log)
+			a.t.Logf("%s:\n%s", a.name, a.process.Tail())
 		}
 	})
 	must(a.t, a.client.Agent().ServiceRegister(&api.AgentServiceRegistration{
@@ -145,14 +118,10 @@ func (a *agent) offerWeb(port int) {
 	}))
 }
 
-func (a *agent) kill() {
-	a.signal(syscall.SIGCONT)
-	a.signal(syscall.SIGKILL)
-	_ = a.cmd.Wait() // it was killed
-}
+func (a *agent) kill() { a.process.Kill() }
 
 func (a *agent) signal(s syscall.Signal) {
-	if err := a.cmd.Process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if err := a.process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		a.t.Errorf("%s: %v", a.name, err)
 	}
 }
@@ -230,16 +199,12 @@ func pause(ctx context.Context, d time.Duration) {
 // await polls until ask returns want.
 func await(t *testing.T, what, want string, ask func() string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	got := ask()
-	for got != want {
-		if ctx.Err() != nil {
-			t.Fatalf("%s: %s, want %s", what, got, want)
+	must(t, launch.Await(context.Background(), time.Minute, 100*time.Millisecond, func() error {
+		if got := ask(); got != want {
+			return fmt.Errorf("%s: %s, want %s", what, got, want)
 		}
-		pause(ctx, 100*time.Millisecond)
-		got = ask()
-	}
+		return nil
+	}))
 }
 
 func must(t *testing.T, err error) {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
 // This runs the discovery example and kills one of its three services. HAProxy moves the traffic to
@@ -31,9 +33,9 @@ func TestTrafficMovesFromAKilledService(t *testing.T) {
 	}}
 	a.start()
 	defer a.kill()
-	var services []*exec.Cmd
+	var services []*launch.Process
 	for port := 8081; port <= 8083; port++ {
-		services = append(services, launch(t, service, "-listen", fmt.Sprintf("127.0.0.36:%d", port), "-agent", a.http))
+		services = append(services, spawn(t, service, "-listen", fmt.Sprintf("127.0.0.36:%d", port), "-agent", a.http))
 	}
 	a.waitForWeb(3)
 	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "discovery", "haproxy.cfg"))
@@ -42,7 +44,7 @@ func TestTrafficMovesFromAKilledService(t *testing.T) {
 	config := strings.NewReplacer("127.0.0.1:8600", "127.0.0.36:8653", "127.0.0.1:8080", front).Replace(string(text))
 	file := filepath.Join(dir, "haproxy.cfg")
 	must(t, os.WriteFile(file, []byte(config), 0o600))
-	launch(t, haproxy, "-db", "-f", file)
+	spawn(t, haproxy, "-db", "-f", file)
 	client := http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	ask := func() (string, error) {
 		resp, err := client.Get("http://" + front)
@@ -70,7 +72,7 @@ func TestTrafficMovesFromAKilledService(t *testing.T) {
 	}
 	state := func() string { from, failed := answering(12); return fmt.Sprint(from, " answer, ", failed, " fail") }
 	await(t, "behind the proxy", "3 answer, 0 fail", state)
-	must(t, services[2].Process.Kill())
+	must(t, services[2].Signal(os.Kill))
 	a.waitForWeb(2)
 	await(t, "after the crash", "2 answer, 0 fail", state)
 	if from, failed := answering(300); from != 2 || failed > 0 {

@@ -30,7 +30,7 @@ func TestMigrationReadsAConsulWithACLsAndTLS(t *testing.T) {
 		datacenter = "fra1", primary_datacenter = "fra1", recursors = ["127.0.0.72"]
 		acl { enabled = true, default_policy = "deny", tokens { master = %[4]q, agent = %[4]q, default = "" } }`,
 		ca.CertFile, server.CertFile, server.KeyFile, managementSecret), 0o600))
-	launch(t, consul.Path(t), "agent", "-dev", "-node", "a", "-bind", host, "-client", host, "-log-level", "err", "-config-dir", dir)
+	spawn(t, consul.Path(t), "agent", "-dev", "-node", "a", "-bind", host, "-client", host, "-log-level", "err", "-config-dir", dir)
 	old, err := api.NewClient(&api.Config{Address: "https://" + host + ":8571", Token: managementSecret, TLSConfig: api.TLSConfig{
 		Address: "localhost", CAFile: ca.CertFile, CertFile: own.CertFile, KeyFile: own.KeyFile,
 	}})

@@ -144,7 +144,7 @@ func newSite(t *testing.T, ca *certs.Issued, name, host string) *site {
 		config += fmt.Sprintf(`service { name = "db", port = 5432, token = %q }`, managementSecret)
 	}
 	must(t, os.WriteFile(s.path("consul.d/consul.hcl"), []byte(config), 0o600))
-	launch(t, consul.Path(t), "agent", "-log-level", "err", "-config-dir", s.path("consul.d"))
+	spawn(t, consul.Path(t), "agent", "-log-level", "err", "-config-dir", s.path("consul.d"))
 	await(t, "the Consul of "+name, "<nil>", func() string {
 		_, err := s.client(oldPort, managementSecret).KV().Put(&api.KVPair{Key: "secret", Value: []byte("hidden")}, nil)
 		return fmt.Sprint(err)

@@ -13,7 +13,7 @@ import (
 
 func TestMigrationNamesProgramsThatHoldNoSessionNow(t *testing.T) {
 	const host = "127.0.0.74"
-	launch(t, consul.Path(t), "agent", "-dev", "-node", "a", "-bind", host, "-client", host, "-log-level", "err",
+	spawn(t, consul.Path(t), "agent", "-dev", "-node", "a", "-bind", host, "-client", host, "-log-level", "err",
 		"-hcl", "disable_update_check = true, ports { grpc = -1, dns = -1 }")
 	old, err := api.NewClient(&api.Config{Address: host + ":8500"})
 	must(t, err)

@@ -17,13 +17,13 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/consul"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
@@ -261,10 +261,10 @@ func (h *movingHost) shell(line string) string {
 }
 
 func (h *movingHost) background(line string, run *exec.Cmd, out *bytes.Buffer) {
-	must(h.t, run.Start())
+	p, err := launch.Start(run)
+	must(h.t, err)
 	j := &job{sync.OnceFunc(func() {
-		_ = run.Process.Signal(syscall.SIGKILL) // it may have ended
-		_ = run.Wait()
+		p.Kill()
 		h.t.Logf("%s$ %s\n%s", h.name, line, out)
 	})}
 	if h.t.Cleanup(j.stop); strings.HasPrefix(line, "hearsay mirror") {

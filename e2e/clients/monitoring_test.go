@@ -326,7 +326,7 @@ func (a *agent) begin() *agent {
 	a.t.Cleanup(func() {
 		a.kill()
 		if a.t.Failed() {
-			a.t.Logf("%s:\n%s", a.name, a.log)
+			a.t.Logf("%s:\n%s", a.name, a.process.Tail())
 		}
 	})
 	return a

@@ -64,7 +64,7 @@ func consulTemplate(t *testing.T, a *agent) observer {
 	must(t, os.WriteFile(source, []byte(`{{range service "web"}}{{.Port}} {{end}}{{key "app/color"}}`), 0o600))
 	_, err = a.client.KV().Put(&api.KVPair{Key: "app/color", Value: []byte("red")}, nil)
 	must(t, err)
-	launch(t, strings.TrimSpace(string(path)), "-consul-addr", a.http, "-template", source+":"+rendered)
+	spawn(t, strings.TrimSpace(string(path)), "-consul-addr", a.http, "-template", source+":"+rendered)
 	return observer{"consul-template", func() string {
 		text, _ := os.ReadFile(rendered) // not there yet
 		ports, _ := strings.CutSuffix(string(text), " red")
@@ -203,7 +203,7 @@ resolvers hearsay
 backend web
   server-template web 8 _web._tcp.service.consul resolvers hearsay init-addr none
 `, socket, a.dns), 0o600))
-	launch(t, tool(t, "haproxy"), "-db", "-f", file)
+	spawn(t, tool(t, "haproxy"), "-db", "-f", file)
 	return observer{"HAProxy", func() string {
 		conn, err := net.Dial("unix", socket)
 		if err != nil {

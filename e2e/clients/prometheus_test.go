@@ -1,7 +1,6 @@
 package clients
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"log/slog"
@@ -23,6 +22,8 @@ import (
 	"github.com/prometheus/prometheus/discovery/dns"
 	sdhttp "github.com/prometheus/prometheus/discovery/http"
 	"github.com/prometheus/prometheus/discovery/targetgroup"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
 const (
@@ -111,17 +112,10 @@ func prometheusByDNS(t *testing.T, a *agent) observer {
 	must(t, err)
 	child := exec.CommandContext(t.Context(), "unshare", "--mount", "sh", "-c", `mount --bind "$1" "$(realpath /etc/resolv.conf)" && exec "$2"`, "sh", conf, self)
 	child.Env, child.Stderr = append(os.Environ(), byDNS+"=1"), t.Output()
-	out, err := child.StdoutPipe()
-	must(t, err)
-	must(t, child.Start())
-	t.Cleanup(func() { _ = child.Wait() }) // it was killed
 	var last atomic.Value
 	last.Store("")
-	go func() {
-		for lines := bufio.NewScanner(out); lines.Scan(); {
-			last.Store(lines.Text())
-		}
-	}()
+	child.Stdout = launch.Lines(func(line string) { last.Store(line) })
+	launch.ForTest(t, child)
 	return observer{"Prometheus' discovery by dns", func() string { return last.Load().(string) }}
 }
 

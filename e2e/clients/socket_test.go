@@ -13,7 +13,7 @@ func TestConsulsClientOnASocket(t *testing.T) {
 	path, err := binary()
 	must(t, err)
 	addr := "unix://" + filepath.Join(t.TempDir(), "http.sock")
-	launch(t, path, "agent", "--dev", "--bind", "127.0.0.1:0", "--dns", "127.0.0.1:0", "--http", addr)
+	spawn(t, path, "agent", "--dev", "--bind", "127.0.0.1:0", "--dns", "127.0.0.1:0", "--http", addr)
 	t.Setenv("CONSUL_HTTP_ADDR", addr)
 	c, err := api.NewClient(api.DefaultConfig())
 	must(t, err)

@@ -4,6 +4,7 @@ package datacenters
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -149,7 +150,7 @@ func killUnderWatchers(asked *agent, path string, victim, remote *agent, port in
 	}
 	await(t, "true", 100*time.Millisecond, func() string { return fmt.Sprint(asked.metric("go_goroutines") > 2000) }) // two for each
 	begun := time.Now()
-	must(t, victim.process.Process.Kill())
+	must(t, victim.process.Signal(os.Kill))
 	remote.offer("web", port)
 	watchers.Wait()
 	return time.Since(begun).Round(time.Millisecond)

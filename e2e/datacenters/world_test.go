@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/consul"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
@@ -32,7 +33,7 @@ type agent struct {
 	t         testing.TB
 	host      *netlab.Host
 	http, dns string
-	process   *exec.Cmd
+	process   *launch.Process
 }
 
 // world is the lab with hearsay's agents, by datacenter.
@@ -61,27 +62,17 @@ func output(t testing.TB, cmd *exec.Cmd) string {
 // await polls until ask returns a text that contains want.
 func await(t testing.TB, want string, every time.Duration, ask func() string) {
 	t.Helper()
-	limit := time.Now().Add(patience)
-	for got := ask(); !strings.Contains(got, want); got = ask() {
-		if <-time.After(every); time.Now().After(limit) {
-			t.Fatalf("want %s in %.1000s", want, got)
+	must(t, launch.Await(t.Context(), patience, every, func() error {
+		if got := ask(); !strings.Contains(got, want) {
+			return fmt.Errorf("want %s in %.1000s", want, got)
 		}
-	}
+		return nil
+	}))
 }
 
-func (w *world) launch(host *netlab.Host, program string, args ...string) *exec.Cmd {
+func (w *world) launch(host *netlab.Host, program string, args ...string) *launch.Process {
 	w.t.Helper()
-	cmd := host.Command(context.Background(), program, args...)
-	var log strings.Builder
-	cmd.Stdout, cmd.Stderr = &log, &log
-	must(w.t, cmd.Start())
-	w.t.Cleanup(func() {
-		_, _ = cmd.Process.Kill(), cmd.Wait() // it may have been killed before
-		if text := log.String(); w.t.Failed() {
-			w.t.Logf("%s at %s:\n%s", filepath.Base(program), host.Addr(), text[max(len(text)-1500, 0):])
-		}
-	})
-	return cmd
+	return launch.ForTest(w.t, host.Command(context.Background(), program, args...))
 }
 
 func newWorld(t testing.TB) *world {
@@ -91,7 +82,7 @@ func newWorld(t testing.TB) *world {
 	program := os.Getenv("HEARSAY")
 	if program == "" {
 		program = filepath.Join(w.dir, "hearsay")
-		output(t, exec.Command("go", "build", "-o", program, "../../cmd/hearsay"))
+		must(t, launch.Build(t.Context(), "../..", program))
 	}
 	var err error
 	w.lab, err = netlab.NewTAP(t, size*len(names), 1, netlab.Path{})

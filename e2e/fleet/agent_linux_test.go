@@ -1,9 +1,9 @@
 package fleet
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -15,11 +15,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -37,9 +37,8 @@ func build(tb testing.TB) string {
 		source + "/main.go": dir + "/main.go", source + "/steps.go": must(filepath.Abs("testdata/steps.go.txt")),
 	}}
 	check(os.WriteFile(dir+"/overlay.json", must(json.Marshal(overlay)), 0o600))
-	out, err := exec.CommandContext(tb.Context(), "go", "build", "-overlay", dir+"/overlay.json", "-o", dir+"/hearsay", source).CombinedOutput()
-	if err != nil {
-		tb.Fatalf("%v: %s", err, out)
+	if err := launch.Build(tb.Context(), "../..", dir+"/hearsay", "-overlay", dir+"/overlay.json"); err != nil {
+		tb.Fatal(err)
 	}
 	return dir + "/hearsay"
 }
@@ -49,8 +48,7 @@ type agent struct {
 	tb              testing.TB
 	program, dir    string // dir has the secret and the data directory
 	bind, http, dns string
-	cmd             *exec.Cmd
-	reading         sync.WaitGroup
+	process         *launch.Process
 
 	mu    sync.Mutex
 	steps steps
@@ -65,32 +63,31 @@ type steps struct {
 func newAgent(tb testing.TB, program string) *agent {
 	tb.Helper()
 	a := &agent{tb: tb, program: program, dir: tb.TempDir(), bind: ports.Addr(tb), http: ports.Addr(tb), dns: ports.Addr(tb)}
-	tb.Cleanup(func() { a.stop(syscall.SIGKILL) })
+	tb.Cleanup(func() { a.process.Kill() })
 	return a
 }
 
 // start starts the agent, and returns when it listens.
 func (a *agent) start(f *fleet) {
-	a.cmd = exec.CommandContext(a.tb.Context(), a.program, "agent", "--name", "agent", "--secret", a.dir, "--data", a.dir+"/data",
+	cmd := exec.CommandContext(a.tb.Context(), a.program, "agent", "--name", "agent", "--secret", a.dir, "--data", a.dir+"/data",
 		"--bind", a.bind, "--http", a.http, "--dns", a.dns, "--join", f.seed.Addr.String(), "--log-level", "warn", "--pprof")
-	a.cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "GO") || strings.HasPrefix(v, "HEARSAY_") })
-	a.cmd.Stderr, a.cmd.SysProcAttr = os.Stderr, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	lines := bufio.NewScanner(must(a.cmd.StdoutPipe()))
-	f.locked(func() { // the stand-ins must know the agent before they answer it
-		check(a.cmd.Start())
-		for lines.Scan() {
-			var id string
-			if _, err := fmt.Sscanf(lines.Text(), "node agent id %s", &id); err == nil {
-				f.agent = core.Peer{ID: must(member.ParseNodeID(id)), Addr: netip.MustParseAddrPort(a.bind)}
-				return
-			}
-			a.note(lines.Text())
+	cmd.Env = slices.DeleteFunc(launch.Environ(), func(v string) bool { return strings.HasPrefix(v, "GO") })
+	listening := make(chan launch.Banner, 1)
+	cmd.Stderr = os.Stderr
+	cmd.Stdout = launch.Lines(func(line string) { // steps may come before the banner
+		if said, err := launch.ParseBanner(line); err == nil {
+			listening <- said
+		} else {
+			a.note(line)
 		}
-		a.tb.Fatal("the agent has not started")
 	})
-	a.reading.Go(func() {
-		for lines.Scan() {
-			a.note(lines.Text())
+	f.locked(func() { // the stand-ins must know the agent before they answer it
+		a.process = must(launch.Start(cmd))
+		select {
+		case said := <-listening:
+			f.agent = core.Peer{ID: must(member.ParseNodeID(said.ID)), Addr: netip.MustParseAddrPort(a.bind)}
+		case <-a.process.Ended():
+			a.tb.Fatal("the agent has not started")
 		}
 	})
 }
@@ -116,24 +113,20 @@ func (a *agent) longest() (s steps) {
 	return s
 }
 
-func (a *agent) stop(signal syscall.Signal) {
-	if a.cmd != nil && a.cmd.Process != nil {
-		_ = a.cmd.Process.Signal(signal) // it may have ended
-		a.reading.Wait()
-		_ = a.cmd.Wait()
-		a.cmd = nil
-	}
-}
-
 // patience is how long anything may take.
 const patience = 5 * time.Minute
 
 // until polls a condition.
 func (a *agent) until(what string, every time.Duration, holds func() bool) {
-	for tick, end := time.Tick(every), time.Now().Add(patience); !holds(); <-tick {
-		if time.Now().After(end) {
-			a.tb.Fatalf("gave up waiting until %s", what)
+	notYet := errors.New(what)
+	err := launch.Await(a.tb.Context(), patience, every, func() error {
+		if !holds() {
+			return notYet
 		}
+		return nil
+	})
+	if err != nil {
+		a.tb.Fatal(err)
 	}
 }
 
@@ -146,7 +139,7 @@ func (a *agent) get(path string) (status int, index string, body []byte) {
 
 // worked returns the CPU time of the process.
 func (a *agent) worked() (sum time.Duration) {
-	for _, file := range must(filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", a.cmd.Process.Pid))) {
+	for _, file := range must(filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", a.process.Pid()))) {
 		var d time.Duration
 		text, _ := os.ReadFile(file) // the thread may have ended
 		_, _ = fmt.Sscan(string(text), &d)
@@ -157,7 +150,7 @@ func (a *agent) worked() (sum time.Duration) {
 
 // memory returns a field of the status of the process, in MB.
 func (a *agent) memory(field string) (kB float64) {
-	_, rest, _ := strings.Cut(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/status", a.cmd.Process.Pid)))), field+":")
+	_, rest, _ := strings.Cut(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/status", a.process.Pid())))), field+":")
 	must(fmt.Sscan(rest, &kB))
 	return kB * 1024 / 1e6
 }

@@ -92,7 +92,7 @@ func measure(tb testing.TB, s size, p pace, report func(value float64, unit stri
 	r.whileReading(func() { r.change(1, p.betweenChanges, "-reading") })
 	r.reportSteps("reads")
 	r.checkAllLive()
-	r.stop(syscall.SIGTERM)
+	r.process.Stop(syscall.SIGTERM)
 	report(r.disk(), "MB-disk")
 	r.join("restart")
 	r.reportSteps("restart")

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/loopback"
 )
 
@@ -126,15 +127,15 @@ func run(t *testing.T, words ...string) string {
 func await(t *testing.T, pattern string, words ...string) string {
 	t.Helper()
 	want := regexp.MustCompile("(?m)" + pattern)
-	for limit := time.Now().Add(patience); ; <-time.After(250 * time.Millisecond) {
-		out, err := try(t, words...)
-		if want.MatchString(out) {
-			return want.FindString(out)
+	var out string
+	must(t, launch.Await(t.Context(), patience, 250*time.Millisecond, func() (err error) {
+		out, err = try(t, words...)
+		if !want.MatchString(out) {
+			return errors.Join(fmt.Errorf("%q does not print %s:\n%s", words, pattern, out), err)
 		}
-		if time.Now().After(limit) {
-			t.Fatalf("%q does not print %s: %v\n%s", words, pattern, err, out)
-		}
-	}
+		return nil
+	}))
+	return want.FindString(out)
 }
 
 // start runs a command until t ends, and returns the path of its output.
@@ -145,9 +146,10 @@ func start(t *testing.T, words ...string) string {
 	defer log.Close()
 	cmd := exec.CommandContext(t.Context(), words[0], words[1:]...)
 	cmd.Stdout, cmd.Stderr = log, log
-	must(t, cmd.Start())
+	p, err := launch.Start(cmd)
+	must(t, err)
 	t.Cleanup(func() {
-		_ = cmd.Wait() // it was killed
+		p.Kill()
 		if t.Failed() {
 			t.Logf("%q:\n%s", words, read(t, log.Name()))
 		}

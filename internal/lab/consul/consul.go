@@ -5,6 +5,7 @@
 package consul
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
 )
 
@@ -63,28 +65,19 @@ func Start(t testing.TB, node string, args ...string) Agent {
 	settings := fmt.Sprintf(`disable_update_check = true, connect { enabled = false }
 		ports { http = %d, dns = %d, grpc = -1, server = %d, serf_lan = %d, serf_wan = %d }`, httpPort, dnsPort, ports.Reserve(t), ports.Reserve(t), ports.Reserve(t))
 	run := exec.Command(Path(t), append([]string{"agent", "-dev", "-node", node, "-log-level", "err", "-hcl", settings}, args...)...)
-	run.Stderr = t.Output()
-	if err := run.Start(); err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		_ = run.Wait() // it is killed, or has said why it ends
-	}()
-	t.Cleanup(func() {
-		_ = run.Process.Kill() // it may have ended
-		<-ended
-	})
+	p := launch.ForTest(t, run)
 	a := Agent{HTTP: ports.Loopback(httpPort), DNS: ports.Loopback(dnsPort)}
-	for limit := time.After(time.Minute); !a.shows("/v1/health/node/"+node, "serfHealth") || !a.shows("/v1/catalog/nodes", `"wan"`); {
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ended:
+	err := launch.Await(t.Context(), time.Minute, 20*time.Millisecond, func() error {
+		if !p.Running() {
 			t.Fatal("Consul has ended")
-		case <-limit:
-			t.Fatal("Consul is not ready")
 		}
+		if !a.shows("/v1/health/node/"+node, "serfHealth") || !a.shows("/v1/catalog/nodes", `"wan"`) {
+			return errors.New("the catalog of Consul lacks its node")
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 	return a
 }

@@ -3,7 +3,6 @@ package requests
 // These tests write the files. tools/requests runs them.
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"encoding/json"
@@ -19,6 +18,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
 	"github.com/hearsay-gossip/hearsay/internal/lab/releases"
 )
@@ -190,17 +190,9 @@ func askRelease(t *testing.T, program string, s *session) []string {
 		args = append(args, "--dns="+dnsAddr)
 	}
 	run := exec.CommandContext(t.Context(), program, append([]string{"agent"}, args...)...)
-	run.Dir, run.Stderr = tokenDir(t), new(bytes.Buffer)
-	out, err := run.StdoutPipe()
+	run.Dir = tokenDir(t)
+	p := launch.ForTest(t, run)
+	_, err = p.FirstLine(t.Context())
 	must(t, err)
-	must(t, run.Start())
-	stop := func() {
-		_ = run.Process.Kill() // it may have ended
-		_ = run.Wait()         // it was killed
-	}
-	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
-		stop()
-		t.Fatalf("%s: %s", run, run.Stderr)
-	}
-	return newPlayer(t, httpAddr, dnsAddr, stop).playAll(s)
+	return newPlayer(t, httpAddr, dnsAddr, p.Kill).playAll(s)
 }
