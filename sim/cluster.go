@@ -78,6 +78,8 @@ type Stats struct {
 
 // Cluster is a set of nodes in virtual time. Not for concurrent use.
 type Cluster struct {
+	hinged
+
 	seed  uint64
 	opts  Options
 	now   member.Time
@@ -104,7 +106,7 @@ type Cluster struct {
 
 // node is one simulated node, across its restarts. Its machine is nil while it is down.
 type node struct {
-	publishers publishers.Queue // see [Cluster.Offer]
+	publishers publishers.Queue // see [Cluster.offerCall]
 
 	index    int
 	name     member.Name
@@ -339,9 +341,9 @@ func (c *Cluster) Step(i int, in core.Input) {
 	}
 }
 
-// Offer is a call of Broadcast at a node. It is published at once, or waits for a congested network as on a real node.
-// Offer reports false if the node is down, or too many calls wait. Those that wait end with the node.
-func (c *Cluster) Offer(i int, call *publishers.Call) bool {
+// offerCall is a call of Broadcast at a node. It is published at once, or waits for a congested network as on a real node.
+// offerCall reports false if the node is down, or too many calls wait. Those that wait end with the node.
+func (c *Cluster) offerCall(i int, call *publishers.Call) bool {
 	n := c.nodes[i]
 	if n.machine == nil || !n.publishers.Add(n.clock.read(c.now), n.machine, call) {
 		return false

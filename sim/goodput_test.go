@@ -45,7 +45,7 @@ func (o *offering) offer(nodes []int, rate float64) {
 		i := nodes[n%len(nodes)]
 		since, payload := o.Now(), make([]byte, offerSize)
 		binary.BigEndian.PutUint64(payload, uint64(since))
-		o.Offer(i, &publishers.Call{
+		o.offerCall(i, &publishers.Call{
 			Size:     offerSize,
 			Publish:  func() { o.Step(i, &core.Publish{Topic: "t", Payload: payload}) },
 			Canceled: func() bool { return o.Now()-since >= offerDeadline },
@@ -216,7 +216,7 @@ func TestAnAcceptedMessageArrives(t *testing.T) {
 
 // call calls Broadcast as a driver does.
 func call(c *Cluster, node, size int, timeout time.Duration) {
-	c.Offer(node, &publishers.Call{Size: size, Timeout: timeout, Publish: func() {
+	c.offerCall(node, &publishers.Call{Size: size, Timeout: timeout, Publish: func() {
 		c.Step(node, &core.Publish{Topic: "t", Payload: make([]byte, size), Insist: true})
 	}})
 }

@@ -64,7 +64,7 @@ func (n *Node) Broadcast(ctx context.Context, m Message) (*Receipt, error) {
 		r, err = n.broadcast(ctx, m)
 		n.lab.changed = true
 	}
-	n.lab.cluster.Offer(n.index, &publishers.Call{Size: len(m.Payload), Publish: publish, Canceled: published})
+	n.lab.cluster.offerCall(n.index, &publishers.Call{Size: len(m.Payload), Publish: publish, Canceled: published})
 	_ = n.wait(ctx, published) // publish finds the errors that count
 	if !published() {
 		publish()

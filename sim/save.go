@@ -15,13 +15,6 @@ const (
 	saveLimit = 8 * time.Second
 )
 
-func init() { storage.WithFacts = withFacts }
-
-func withFacts(b Backup, records [][]byte) Backup {
-	b.of.disk = records
-	return b
-}
-
 // factLimits returns the limits of each node's shared facts.
 func (c *Cluster) factLimits() facts.Limits {
 	if keeper, ok := c.opts.Watch.(storage.Keeper); ok {

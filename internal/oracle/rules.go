@@ -151,9 +151,6 @@ func (t *Tally) Shares() Shares {
 	return Shares{Hours: t.Faulty.Hours(), Some: of(t.Timed, t.Faulty), Nodes: of(t.NodesTimed, t.NodesFaulty), All: of(t.AllTimed, t.Faulty)}
 }
 
-// SharesOf returns the shares of a *swarm.Total, whose API cannot name an internal type. Package swarm sets it.
-var SharesOf func(total any) Shares
-
 // Add adds the runs of another tally.
 func (t *Tally) Add(other *Tally) {
 	add := func(to, from []int) {

@@ -11,10 +11,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/sim/check"
-	"github.com/hearsay-gossip/hearsay/sim/internal/storage"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -337,7 +337,7 @@ func (ds *disks) stopped(slot int, left *oracle.Data) {
 }
 
 // withFacts returns a backup with other shared facts: the records of a state.
-var withFacts = storage.WithFacts.(func(b sim.Backup, records [][]byte) sim.Backup)
+var withFacts = hinge.Open((*sim.Cluster)(nil)).WithFacts
 
 // damaged returns the disk of a node that is down, as it is read after one of its records was destroyed.
 func (ds *disks) damaged(slot, fault int) image {

@@ -34,6 +34,8 @@ type Outcome struct {
 
 // Total sums up the results of all runs of a swarm.
 type Total struct {
+	hinged
+
 	Runs, Slow, Failed int
 	Twice              int // of the runs, run twice
 	Cut                int // runs that were stopped early; not counted in Runs
@@ -61,10 +63,6 @@ type Guarantee struct {
 	// Leniencies has the runs in which the oracle has let something pass that it cannot judge, by the reason.
 	Leniencies map[string]int `json:"leniencies"`
 }
-
-func init() { oracle.SharesOf = sharesOf }
-
-func sharesOf(total any) oracle.Shares { return total.(*Total).tally.Shares() }
 
 // Guarantees returns all guarantees, in order.
 func (t *Total) Guarantees() []Guarantee {

@@ -29,7 +29,7 @@ func (p Problem) String() string {
 func Check(files []File) []Problem {
 	var all []Problem
 	for _, rule := range []func([]File) []Problem{
-		names, lines, sizes, packageComments, decisions, dependencies, sleepers,
+		names, lines, sizes, packageComments, decisions, dependencies, sleepers, backDoors, launchers,
 	} {
 		all = append(all, rule(files)...)
 	}

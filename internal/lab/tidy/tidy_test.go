@@ -109,6 +109,16 @@ func TestPlantedBreachesAreReported(t *testing.T) {
 			{"go.mod", []byte("module m\n\nrequire (\n\texample.com/a v1.2.3\n\texample.com/b/v2 v2.0.0\n\texample.com/c v1.0.0 // indirect\n)\n\nrequire example.com/d v0.1.0\n")},
 			{dependencyRecord, []byte(record + "example.com/a saves us b\n")},
 		}, []string{"go.mod:0", "go.mod:0"}},
+		{"door", []File{
+			{"a.go", []byte(doc + "var Start any\n\nfunc f() {\n\tvar local any\n}\n")},
+			{"b.go", []byte(doc + "import \"m/dir\"\n\nfunc init() {\n\town.field = 1\n\tdir.Start = start\n}\n\nfunc f() { dir.Level = 1 }\n")},
+		}, []string{"a.go:3", "b.go:7"}},
+		{"launcher", []File{
+			{"a_test.go", []byte(doc + "import \"os/exec\"\n\nvar _ = exec.Command(program, \"agent\").Start()\n")},
+			{"b_test.go", []byte(doc + "import \"os/exec\"\n\nvar _ = exec.Command(\"etcd\").Start()\n")},
+			{"e2e/c_test.go", []byte(doc + "import \"os/exec\"\n\nvar _ = exec.Command(program, args...).Start()\n")},
+			{"e2e/d_test.go", []byte(doc + "import \"os/exec\"\n\nvar _, _ = launch.Start(exec.Command(program, \"agent\"))\n")},
+		}, []string{"a_test.go:5", "e2e/c_test.go:5"}},
 		{"sleep", []File{
 			{"a_test.go", []byte(doc + "import \"time\"\n\nfunc f() {\n\ttime.Sleep(1)\n}\n")},
 			{"b_test.go", []byte(doc + "import (\n\t\"testing/synctest\"\n\t\"time\"\n)\n\nfunc f() { time.Sleep(1) }\n")},

@@ -41,6 +41,8 @@ func (f File) fixture() bool {
 	return slices.Contains(strings.Split(path.Dir(f.Path), "/"), "testdata")
 }
 
+func (f File) has(text string) bool { return bytes.Contains(f.Data, []byte(text)) }
+
 func (f File) goTest() bool { return strings.HasSuffix(f.Path, "_test.go") }
 
 // Tree returns the files under root in order: those that git tracks, or all of

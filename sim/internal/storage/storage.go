@@ -11,7 +11,3 @@ type Keeper interface {
 	// Save is called for core.Output.Save. The node must get a core.Saved later, unless it ends first.
 	Save(node int)
 }
-
-// WithFacts is a func(b sim.Backup, records [][]byte) sim.Backup. It returns the backup with other shared facts: the
-// records of a state. Package sim sets it. This package cannot import sim in turn, so the swarm asserts its type.
-var WithFacts any

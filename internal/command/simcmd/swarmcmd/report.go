@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/sim/swarm"
@@ -53,7 +54,7 @@ type failure struct {
 func newReport(seed swarm.Seed, t *swarm.Total, took time.Duration) *report {
 	r := &report{
 		Commit: commit(), Seed: seed, Runs: t.Runs, Slow: t.Slow, Cut: t.Cut, Twice: t.Twice, NodeHours: t.NodeTime.Hours(),
-		Seconds: took.Seconds(), Steps: t.Steps, Missed: t.Missed, Faults: t.Faults, Timed: oracle.SharesOf(t), Guarantees: t.Guarantees(),
+		Seconds: took.Seconds(), Steps: t.Steps, Missed: t.Missed, Faults: t.Faults, Timed: hinge.Open(t).Shares(t), Guarantees: t.Guarantees(),
 		Checks: make(map[string]uint64), Marks: make(map[string]uint64), Missing: []string{}, Failures: []failure{},
 	}
 	for i, count := range t.Checks {

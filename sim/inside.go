@@ -1,0 +1,20 @@
+package sim
+
+import (
+	"github.com/hearsay-gossip/hearsay/core/publishers"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
+)
+
+// inside has what scenarios and the swarm need beyond the API.
+type inside struct{}
+
+type hinged = hinge.To[inside]
+
+// Offer is a call of Broadcast at a node; see [Cluster.offerCall].
+func (inside) Offer(c *Cluster, node int, call *publishers.Call) bool { return c.offerCall(node, call) }
+
+// WithFacts returns a backup with other shared facts: the records of a state.
+func (inside) WithFacts(b Backup, records [][]byte) Backup {
+	b.of.disk = records
+	return b
+}
