@@ -17,6 +17,9 @@ func (inside) Start(ctx context.Context, cfg Config, dir *datadir.Dir) (*Node, e
 	return start(ctx, cfg, dir)
 }
 
+// Driver is only for the tests in apitest.
+func (inside) Driver(n *Node) *driver.Driver { return n.driver }
+
 func (inside) SavedPeers(n *Node) []datadir.Peer {
 	if n.disk == nil {
 		return nil

@@ -17,8 +17,8 @@ import (
 var benchmarks = map[string][3]string{
 	"query":          {"./apitest", "Query", "50000x"},
 	"facts-read":     {"./apitest", "FactsGet", "1s"},
-	"facts-join":     {".", "FactsJoin", "1s"},
-	"facts-burst":    {".", "FactsBurst", "1s"},
+	"facts-join":     {"./apitest", "FactsJoin", "1s"},
+	"facts-burst":    {"./apitest", "FactsBurst", "1s"},
 	"facts-import":   {"./agent/httpapi", "Import", "3x"},
 	"acl-reads":      {"./agent/httpapi", "ReadsWithRules", "1s"},
 	"facts-memory":   {"./core/facts", "Memory", "1x"},

@@ -41,6 +41,11 @@ func graft(t *testing.T, source string) string {
 		must(t, os.RemoveAll(filepath.Join(tree, dir)))
 		must(t, os.CopyFS(filepath.Join(tree, dir), os.DirFS(filepath.Join(source, dir))))
 	}
+	inside, err := filepath.Glob(filepath.Join(tree, "apitest/inside*_test.go")) // what they use is promised to nobody
+	must(t, err)
+	for _, file := range inside {
+		must(t, os.Remove(file))
+	}
 	must(t, os.MkdirAll(filepath.Join(tree, "internal/loading"), 0o700))
 	must(t, os.WriteFile(filepath.Join(tree, "internal/loading/loading.go"), []byte(loading), 0o600))
 	return tree

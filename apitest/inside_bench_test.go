@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	. "github.com/hearsay-gossip/hearsay"
 )
 
 // BenchmarkFactsJoin has nodes that lack 100,000 facts of 100 bytes join one after another, over
@@ -79,7 +81,7 @@ func awaitFacts(b *testing.B, n *Node, facts int) {
 	b.Helper()
 	ctx, cancel := context.WithTimeout(b.Context(), 5*time.Minute)
 	defer cancel()
-	r := n.driver.Facts()
+	r := driverOf(n).Facts()
 	for now := r.Shared(); now.Len() < facts; now = r.Shared() {
 		if !r.Await(ctx, now.Edition()) {
 			b.Fatalf("%s has %d facts", n.Self().Name, now.Len())

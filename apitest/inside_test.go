@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"context"
@@ -13,14 +13,19 @@ import (
 	"testing/synctest"
 	"time"
 
+	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/core"
 	corefacts "github.com/hearsay-gossip/hearsay/core/facts"
-	"github.com/hearsay-gossip/hearsay/core/swim"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
-// The tests in this file need what the package does not export. All others are in apitest.
+// backlogMax is how many events a node keeps for a subscriber.
+const backlogMax = 1024
+
+// driverOf returns what is inside a node, so that a test can stall it or look at its queues.
+func driverOf(n *Node) *driver.Driver { return hinge.Open(n).Driver(n) }
 
 // The queue of a sequence is freed when the program stops using the sequence, even if its context
 // has not ended.
@@ -32,44 +37,14 @@ func TestADroppedSequenceIsGivenUp(t *testing.T) {
 		tell(t, n, 1)
 		some(dropped, 1, func(m Message) string { return m.Topic })
 	}
-	for try := 0; n.driver.Messages.Len() > 1; try++ {
+	for try := 0; driverOf(n).Messages.Len() > 1; try++ {
 		if try == 1000 {
-			t.Fatalf("%d sequences are kept, want 1", n.driver.Messages.Len())
+			t.Fatalf("%d sequences are kept, want 1", driverOf(n).Messages.Len())
 		}
 		runtime.GC()
 	}
 	if got := some(kept, 10, func(m Message) string { return m.Topic }); len(got) != 10 {
 		t.Errorf("the sequence that is still in use has %d of 10 messages", len(got))
-	}
-}
-
-// Nodes ignore Timing.Without. It switches off detection rules only in the simulator.
-func TestNodesKeepAllRulesOfDetection(t *testing.T) {
-	cfg := LAN()
-	cfg.Timing.Without = swim.RuleQuorum                      //nolint:staticcheck // nodes must ignore it
-	if without := cfg.filled().Timing.Without; without != 0 { //nolint:staticcheck // as above
-		t.Errorf("rules %b are off", without)
-	}
-}
-
-// The deprecated MaxEventSize still sets the limit if MaxMessageSize is not set.
-func TestDeprecatedSizeOfMessagesStillCounts(t *testing.T) {
-	for _, c := range []struct{ now, former, want int }{
-		{0, 0, 4 << 20}, {0, 1000, 1000}, {2000, 1000, 2000},
-	} {
-		if got := (Config{MaxMessageSize: c.now, MaxEventSize: c.former}).filled().MaxMessageSize; got != c.want {
-			t.Errorf("MaxMessageSize %d, MaxEventSize %d: limit %d, want %d", c.now, c.former, got, c.want)
-		}
-	}
-}
-
-func TestDefaultsDiffer(t *testing.T) {
-	var a, b Config
-	if err := errors.Join(a.draw(), b.draw()); err != nil {
-		t.Fatal(err)
-	}
-	if a.Identity.ID() == b.Identity.ID() || a.RandomSeed == b.RandomSeed {
-		t.Error("two nodes drew the same identity or random seed")
 	}
 }
 
@@ -79,7 +54,7 @@ func TestAPausedNodeAccusesNobody(t *testing.T) {
 		nodes := v.cluster(3)
 		seen := watch(t, nodes[0])
 		const pause = 3 * time.Second
-		if err := nodes[0].driver.Do(t.Context(), func(*driver.Loop) { time.Sleep(pause) }); err != nil {
+		if err := driverOf(nodes[0]).Do(t.Context(), func(*driver.Loop) { time.Sleep(pause) }); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(patience)
@@ -162,7 +137,7 @@ func TestASubscriptionEndsThoughNobodyRangesOverIt(t *testing.T) {
 		n.Events(ctx)
 		cancel()
 		synctest.Wait()
-		if n.driver.Events.Len() > 0 {
+		if driverOf(n).Events.Len() > 0 {
 			t.Error("subscriptions remain after the context ended")
 		}
 	})
@@ -182,7 +157,7 @@ func TestNoReadReturnsAnExpiredValueWhileTheNodeIsLate(t *testing.T) {
 			t.Fatal(err)
 		}
 		resume := make(chan struct{})
-		go n.driver.Read(func(*driver.Loop) { <-resume })
+		go driverOf(n).Read(func(*driver.Loop) { <-resume })
 		defer close(resume)
 
 		time.Sleep(time.Second - time.Millisecond)
@@ -225,7 +200,7 @@ func TestReadersLetGoOfWhatIsForgotten(t *testing.T) {
 		}
 		time.Sleep(3 * time.Minute)
 		for _, n := range nodes {
-			if left := n.driver.Facts().Shared().Len(); left != 0 {
+			if left := driverOf(n).Facts().Shared().Len(); left != 0 {
 				t.Errorf("readers of %s hold %d deletions", n.Self().Name, left)
 			}
 		}
@@ -237,7 +212,7 @@ func TestMalformedPartsAreNotElementsOfASet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtual(t).start(1)
 		part := core.Write{Change: corefacts.Change{Key: "tags\x00sshort"}}
-		stepped := n.driver.Do(t.Context(), func(l *driver.Loop) { l.Step(&part) })
+		stepped := driverOf(n).Do(t.Context(), func(l *driver.Loop) { l.Step(&part) })
 		tags := n.Facts("").Set("tags")
 		_, err := tags.Add(t.Context(), "blue")
 		if err = errors.Join(stepped, part.Err, err); err != nil {
@@ -253,11 +228,11 @@ func TestADatagramUnderAnotherKeyIsCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		a, b := v.start(1), v.start(2, func(c *Config) { c.Seeds, c.Ring = nil, seal.DevRing("another") })
-		sealed, err := b.driver.Box.Seal(nil, b.driver.Now(), a.id, []byte("hello"))
+		sealed, err := driverOf(b).Box.Seal(nil, driverOf(b).Now(), a.Self().ID, []byte("hello"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := b.driver.Transport.Send(addrOf(1), sealed); err != nil {
+		if err := driverOf(b).Transport.Send(addrOf(1), sealed); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
@@ -281,7 +256,7 @@ func TestAFaultStopsTheNodeAndNotItsHost(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := n.driver.Do(t.Context(), func(*driver.Loop) { panic("invariant") }); !errors.Is(err, ErrClosed) {
+		if err := driverOf(n).Do(t.Context(), func(*driver.Loop) { panic("invariant") }); !errors.Is(err, ErrClosed) {
 			t.Errorf("the command that panicked = %v, want ErrClosed", err)
 		}
 		<-n.Done()
@@ -291,7 +266,7 @@ func TestAFaultStopsTheNodeAndNotItsHost(t *testing.T) {
 		if got := len(n.Members()); got != 1 {
 			t.Errorf("%d members after the fault", got)
 		}
-		if got := n.MetaOf(n.id); got != nil {
+		if got := n.MetaOf(n.Self().ID); got != nil {
 			t.Errorf("MetaOf = %v after the fault, want nil", got)
 		}
 		if err := n.Close(); err != nil {
@@ -327,7 +302,7 @@ func TestABroadcastIsRefusedWithItsReason(t *testing.T) {
 		check("no topic", send(ctx, "", 1), ErrTopic)
 		check("long topic", send(ctx, strings.Repeat("t", 129), 1), ErrTopic)
 		check("large", send(ctx, "t", 1001), ErrSize)
-		go func() { _ = n.driver.Do(context.Background(), func(*driver.Loop) { time.Sleep(time.Minute) }) }()
+		go func() { _ = driverOf(n).Do(context.Background(), func(*driver.Loop) { time.Sleep(time.Minute) }) }()
 		synctest.Wait()
 		check("context", send(ended, "t", 1), context.Canceled)
 		time.Sleep(time.Minute)
@@ -345,7 +320,7 @@ func TestFullQueuesOfMessagesDropOrMark(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtual(t).start(1)
 		first, latest, recent := n.Messages(t.Context()), n.LatestMessages(t.Context()), n.RecentMessages(t.Context())
-		payload := make([]byte, n.maxMessageSize)
+		payload := make([]byte, DefaultMaxMessageSize)
 		for range 10 {
 			if _, err := n.Broadcast(t.Context(), Message{Topic: "t", Payload: payload}); err != nil {
 				t.Fatal(err)
@@ -383,7 +358,7 @@ func TestASubscriberGetsItsTopicsAndEveryMissedMarker(t *testing.T) {
 		some := n.Messages(t.Context(), "a", "c")
 		all := n.Messages(t.Context())
 		for _, m := range []Message{{Topic: "a"}, {Topic: "b"}, {Missed: 3}, {Topic: "c"}} {
-			n.driver.Messages.Deliver([]Message{m})
+			driverOf(n).Messages.Deliver([]Message{m})
 		}
 		closeNode(t, n)
 		text := func(messages func(func(Message) bool)) string {
@@ -419,7 +394,7 @@ func TestAHandlerEndsWithItsContextAndWithTheNode(t *testing.T) {
 			t.Error("the context of the handler has not ended")
 		}
 		synctest.Wait()
-		if n.driver.Messages.Len() > 0 {
+		if driverOf(n).Messages.Len() > 0 {
 			t.Error("a subscription is left")
 		}
 	})
@@ -428,7 +403,7 @@ func TestAHandlerEndsWithItsContextAndWithTheNode(t *testing.T) {
 func TestACommandEndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtual(t).start(1)
-		go func() { _ = n.driver.Do(context.Background(), func(*driver.Loop) { time.Sleep(time.Minute) }) }()
+		go func() { _ = driverOf(n).Do(context.Background(), func(*driver.Loop) { time.Sleep(time.Minute) }) }()
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -447,20 +422,6 @@ func TestACommandEndsWithItsContext(t *testing.T) {
 	})
 }
 
-func TestHistogramHoldsEveryObservation(t *testing.T) {
-	var h Histogram
-	h.observe(50 * time.Microsecond)
-	h.observe(100 * time.Microsecond)
-	h.observe(time.Second)
-	h.observe(time.Minute)
-	if h.Counts[0] != 2 || h.Counts[12] != 1 || h.Counts[len(ProbeRTTBounds)] != 1 || h.Count != 4 {
-		t.Errorf("counts %v", h.Counts)
-	}
-	if h.Sum != 61*time.Second+150*time.Microsecond {
-		t.Errorf("sum %v", h.Sum)
-	}
-}
-
 func TestAStreamIsNotIdleWhileItsFrameWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
@@ -468,7 +429,7 @@ func TestAStreamIsNotIdleWhileItsFrameWaits(t *testing.T) {
 		late := v.start(2, func(c *Config) { c.Seeds = nil })
 		// The contact is busy for longer than the idle time of both sides.
 		const busy = 8 * time.Second
-		go func() { _ = n.driver.Do(context.Background(), func(*driver.Loop) { time.Sleep(busy) }) }()
+		go func() { _ = driverOf(n).Do(context.Background(), func(*driver.Loop) { time.Sleep(busy) }) }()
 		synctest.Wait()
 		begun := time.Now()
 		joined, err := late.Join(t.Context(), addrOf(1).String())

@@ -1,4 +1,4 @@
-package hearsay
+package apitest
 
 import (
 	"net/netip"
@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	. "github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/transport"
 )
 
@@ -48,12 +50,12 @@ func TestAwaitInputShowsAWriteThatWaitsInTheSocket(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		inside{}.AwaitInput(t.Context(), reader)
+		door.AwaitInput(t.Context(), reader)
 		if _, found := reader.Facts("").Get("k"); !found {
 			t.Error("the write is missing")
 		}
 		began := time.Now()
-		inside{}.AwaitInput(t.Context(), reader)
+		door.AwaitInput(t.Context(), reader)
 		if took := time.Since(began); took != 0 {
 			t.Errorf("a node that keeps up has waited for %v", took)
 		}
