@@ -59,6 +59,13 @@ type Join struct {
 // repeated if a message is lost.
 type Fetch struct{ From member.NodeID }
 
+// Progress says that a part of a frame has passed a stream, to or from an authenticated peer. A driver gives it about
+// once a second for a frame that takes longer than that. Addr is the other end of the stream.
+type Progress struct {
+	Peer member.NodeID
+	Addr netip.AddrPort
+}
+
 // Unreachable says that no stream to an address could be opened or kept. Refused is set if the
 // host has answered that no process listens there.
 type Unreachable struct {
@@ -273,6 +280,7 @@ func (Flush) input()         {}
 func (*Fetch) input()        {}
 func (*Join) input()         {}
 func (*Unreachable) input()  {}
+func (*Progress) input()     {}
 func (*Former) input()       {}
 func (*Seeds) input()        {}
 func (FoundingSaved) input() {}

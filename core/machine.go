@@ -165,6 +165,8 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		if m.loader.Bootstrap(now) {
 			in.Busy = true
 		}
+	case *Progress:
+		m.onProgress(now, in)
 	case *Unreachable:
 		m.onUnreachable(now, in)
 	case *Former:

@@ -694,3 +694,20 @@ func TestANodeThatHasMetNobodyPutsNoKeyToUse(t *testing.T) {
 		c.awaitLive(2, c.nodes...)
 	})
 }
+
+func TestANoteWithoutAProofReleasesNoHeldNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		n, from := c.nodes[1], c.nodes[0].Self().ID
+		time.Sleep(10 * time.Second)
+		c.stop(1, false)
+		c.stop(0, false)
+		ring := seal.RingOf(n.Ring().Cluster(), seal.Key{7})
+		n.write(ring)
+		c.start(1)
+		n.takeOffer(from, ring, []byte(`{"used":9}`))
+		if StartRing(n.memo, ring) == ring {
+			t.Error("it was released")
+		}
+	})
+}

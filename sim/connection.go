@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/reuse"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -13,10 +14,11 @@ import (
 
 // The limits of the real driver.
 const (
-	dialTimeout  = 5 * time.Second // for the dial and the handshake
-	knockTimeout = 2500 * time.Millisecond
-	idleDialled  = 3 * time.Second
-	idleAccepted = 2 * idleDialled
+	dialTimeout   = 5 * time.Second // for the dial and the handshake
+	knockTimeout  = 2500 * time.Millisecond
+	idleDialled   = 3 * time.Second
+	idleAccepted  = 2 * idleDialled
+	progressEvery = time.Second
 )
 
 // The sides of a connection.
@@ -34,14 +36,21 @@ type connection struct {
 	// failsAt is when the dial fails, 0 if it has succeeded. Frames that are sent until then wait for it
 	// and are lost.
 	failsAt member.Time
+
+	oneOff  bool          // it was opened for a join or a fresh probe
+	keepFor time.Duration // after idleAt; see kept.go
 }
 
 // connect finds or opens the connection for a frame, and reports whether the frame will arrive. If a
 // dial fails, the sender is told. If an open connection hangs, nobody is.
 func (c *Cluster) connect(from, to int, p *core.Packet, delay time.Duration) bool {
 	conn, side := c.openConnection(from, to)
-	if conn == nil || p.Fresh || p.To.IsZero() { // a join always has a connection of its own
+	if conn == nil {
+		conn, side = c.keptConnection(from, to)
+	}
+	if oneOff := p.Fresh || p.To.IsZero(); conn == nil || oneOff { // a join always has a connection of its own
 		conn, side = c.dial(from, to, delay), dialler
+		conn.oneOff = oneOff
 	}
 	if conn.failsAt != 0 {
 		return false
@@ -55,6 +64,9 @@ func (c *Cluster) connect(from, to int, p *core.Packet, delay time.Duration) boo
 		return false
 	}
 	conn.use(1-side, c.now.Add(delay))
+	if reuse.IsData(p.Payload) {
+		c.noteData(from, to, conn)
+	}
 	return true
 }
 

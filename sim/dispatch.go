@@ -31,6 +31,8 @@ func (c *Cluster) happen(at member.Time, e event) {
 		default:
 			c.Step(n.index, &core.Unreachable{Addr: c.nodes[e.from].addr, Refused: e.refused})
 		}
+	case eventProgress:
+		c.onProgress(n, e)
 	case eventDeliver:
 		c.deliver(n, e)
 	}

@@ -16,8 +16,9 @@ type eventKind uint8
 const (
 	eventWake eventKind = iota + 1
 	eventDeliver
-	eventBroken // a stream could not be opened or kept
-	eventRedial // a request for a connection, which was repeated or delayed, reaches a host whose node was down
+	eventBroken   // a stream could not be opened or kept
+	eventRedial   // a request for a connection, which was repeated or delayed, reaches a host whose node was down
+	eventProgress // a slow frame has advanced
 	eventCall
 	eventShare // a round of [Cluster.share]
 	eventTurn  // a node gets its turn on shared processors

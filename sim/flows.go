@@ -15,6 +15,9 @@ type flow struct {
 	links    [2]*direction
 	left     int64 // of all frames, in millionths of a byte
 	sent     int64 // of the first frame
+
+	reported     member.Time // when the first frame began, or its progress was last reported
+	reportedSent int64       // sent at that time
 }
 
 type frame struct {
@@ -42,7 +45,7 @@ func (c *Cluster) queueFrame(from, to int, p *core.Packet, delay time.Duration) 
 		if len(net.flows) == 0 {
 			c.queue.Add(c.now.Add(shareEvery), event{kind: eventShare})
 		}
-		f = &flow{from: from, to: to}
+		f = &flow{from: from, to: to, reported: c.now}
 		net.flows, net.flowOn[net.link(from, to)] = append(net.flows, f), f
 	}
 	size := onWire(len(p.Payload)) * millionth
@@ -70,16 +73,41 @@ func (c *Cluster) share() {
 		for len(f.frames) > 0 && f.sent >= f.frames[0].size {
 			first := f.frames[0]
 			f.frames, f.sent = f.frames[1:], f.sent-first.size
+			f.reported, f.reportedSent = c.now, 0
 			c.keepOpen(f.from, f.to, c.now.Add(first.delay))
 			c.deliverFrame(first.delay, f.from, f.to, first.delivery)
 		}
 		if len(f.frames) == 0 {
 			delete(net.flowOn, net.link(f.from, f.to))
+		} else {
+			c.reportProgress(f)
 		}
 		return len(f.frames) == 0
 	})
 	if len(net.flows) > 0 {
 		c.queue.Add(c.now.Add(shareEvery), event{kind: eventShare})
+	}
+}
+
+// reportProgress tells both ends if another segment of a slow frame has arrived, as the real driver does.
+func (c *Cluster) reportProgress(f *flow) {
+	if c.now.Sub(f.reported) < progressEvery || f.sent-f.reportedSent < segment*millionth {
+		return
+	}
+	f.reported, f.reportedSent = c.now, f.sent
+	at := c.now.Add(f.frames[0].delay)
+	c.keepOpen(f.from, f.to, at)
+	for _, ends := range [2][2]int{{f.to, f.from}, {f.from, f.to}} {
+		c.queue.Add(at, event{kind: eventProgress, node: int32(ends[0]), from: int32(ends[1]), arg: c.nodes[ends[0]].life})
+	}
+}
+
+// onProgress gives a report of progress to a node, if both ends still run and reach each other.
+func (c *Cluster) onProgress(n *node, e event) {
+	peer := c.nodes[e.from]
+	running := e.arg == n.life && !n.paused && peer.machine != nil && !peer.paused
+	if running && c.net.open(n.index, peer.index) && c.net.open(peer.index, n.index) {
+		c.Step(n.index, &core.Progress{Peer: peer.id, Addr: peer.addr})
 	}
 }
 

@@ -68,6 +68,7 @@ type network struct {
 	paths       map[int]Path        // per link; none is zero
 	mapped      map[int]member.Time // per link with a NAT: until when datagrams pass
 	connections map[int]*connection // per link, from the side that has dialled
+	keepers     map[int]*keeper     // by node
 	broken      map[int]member.Time // per link: when a meddler last lost a frame
 }
 
@@ -76,7 +77,8 @@ func newNetwork(n int, model Network) *network {
 		n: n, cut: make([]bool, n*n), lossy: make(map[int]uint32),
 		sent: make([]uint32, n*n), pipes: make(map[int]member.Time),
 		faults: make(map[int]LinkFault), mapped: make(map[int]member.Time), connections: make(map[int]*connection),
-		broken: make(map[int]member.Time), flowOn: make(map[int]*flow), paths: make(map[int]Path),
+		keepers: make(map[int]*keeper),
+		broken:  make(map[int]member.Time), flowOn: make(map[int]*flow), paths: make(map[int]Path),
 	}
 	net.set(model)
 	return net

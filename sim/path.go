@@ -46,7 +46,7 @@ func (l *Lab) SetPath(from, to []int, p Path) {
 }
 
 // travel returns the delay that its path adds to a packet, and whether a burst loses it. A frame is sent again
-// until the burst is over, and takes two round trips more if it needs a new connection.
+// until the burst is over, and takes two round trips more if it needs a new connection, or one for a kept connection.
 func (c *Cluster) travel(from, to int, p *core.Packet) (delay time.Duration, lost bool) {
 	if len(c.net.paths) == 0 {
 		return 0, false
@@ -58,7 +58,11 @@ func (c *Cluster) travel(from, to int, p *core.Packet) (delay time.Duration, los
 	}
 	if conn, _ := c.openConnection(from, to); conn == nil || p.Fresh || p.To.IsZero() {
 		reply, _ := back.At(c.seed, to, c.Now())
-		delay += 2 * (delay + reply)
+		trip := delay + reply
+		delay += trip
+		if kept, _ := c.keptConnection(from, to); kept == nil || p.Fresh || p.To.IsZero() {
+			delay += trip
+		}
 	}
 	var waited time.Duration
 	for lost {

@@ -263,6 +263,12 @@ func (s *Store) OnFlow(now member.Time, from effect.Peer, f *wire.Flow) {
 // Unreachable tells the store that no stream to an address can be opened.
 func (s *Store) Unreachable(addr netip.AddrPort) { s.exchange.outgoing.Unreachable(addr) }
 
+// OnProgress notes that the stream to a peer is slow, but works.
+func (s *Store) OnProgress(now member.Time, id member.NodeID) {
+	s.exchange.outgoing.OnProgress(now, id)
+	s.exchange.incoming.OnProgress(now, id)
+}
+
 // Coming returns which peer is sending writes, and about how many more; 0 unless a transfer is arriving.
 func (s *Store) Coming(now member.Time) (from member.NodeID, writes uint64) {
 	from, left, busy := s.exchange.incoming.Source(now)

@@ -28,9 +28,8 @@ type Config struct {
 	// pause between two attempts to connect, and shorter than firewalls remember a silent
 	// connection. RFC 5382 asks for two hours, but some forget it after five minutes.
 	Idle time.Duration
-	// WriteTimeout is how long it may take to write the queue to a peer. Default 5 s: a full
-	// queue then needs 210 kbit/s. With less, slow peers are cut off; with more, it takes longer
-	// to notice that a peer is gone.
+	// WriteTimeout is how long a write to a peer may make no progress. Default 5 s. With less, a
+	// few lost segments cut a peer off; with more, it takes longer to notice that a peer is gone.
 	WriteTimeout time.Duration
 	// DialTimeout is how long it may take to connect to a peer, and how long a peer may take for
 	// the opening of its connection. Default 3 s: enough if one SYN and one answer are lost,

@@ -31,7 +31,7 @@
 //
 // Send adds the packet to a queue for the peer, and never waits. If the peer reads so slowly that
 // its queue is full, Send returns [transport.ErrQueueFull]. One goroutine for each peer writes
-// the whole queue at once. If that takes too long, the connection is closed, and the packets in
+// the whole queue at once. If that stops making progress, the connection is closed, and the packets in
 // the queue are lost and counted. Then there is a pause before the next attempt, which grows with
 // each failure, and during which Send returns [ErrUnreachable]. Connections without datagrams are
 // closed after a while. On the receiving side, each connection holds one frame in memory until

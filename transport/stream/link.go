@@ -2,10 +2,12 @@ package stream
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"os"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/transport"
@@ -212,14 +214,25 @@ func (t *Transport) flush(conn *outbound, peer netip.AddrPort, batch []byte) (*o
 			return nil, err
 		}
 	}
-	if err = conn.SetWriteDeadline(time.Now().Add(t.config.WriteTimeout)); err == nil {
-		_, err = conn.Write(batch)
-	}
-	if err != nil {
+	if err = t.write(conn, batch); err != nil {
 		t.hangUp(conn) // a frame may be half written, so the connection cannot be used again
 		return nil, err
 	}
 	return conn, nil
+}
+
+// write writes a batch for as long as the peer takes some of it within each timeout.
+func (t *Transport) write(conn net.Conn, batch []byte) error {
+	for {
+		if err := conn.SetWriteDeadline(time.Now().Add(t.config.WriteTimeout)); err != nil {
+			return err
+		}
+		n, err := conn.Write(batch)
+		if n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err
+		}
+		batch = batch[n:]
+	}
 }
 
 // connect opens a connection that carries datagrams.

@@ -419,3 +419,21 @@ func TestCloseCountsWhatWasQueued(t *testing.T) {
 		}
 	})
 }
+
+func TestAWriteThatMakesProgressOutlastsItsTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork(mem.Options{})
+		a, slow := over(t, Config{}, join(t, network, addrA)), join(t, network, addrB)
+		if err := a.Send(addrB, make([]byte, 1000)); err != nil {
+			t.Fatal(err)
+		}
+		conn, err := slow.Accept()
+		for left := len(appendOpening(nil, 1)) + headerSize + 1000; left > 0 && err == nil; left-- {
+			_, err = conn.Read(make([]byte, 1))
+			time.Sleep(30 * time.Millisecond)
+		}
+		if lost := a.Stats().Lost; err != nil || lost != 0 {
+			t.Errorf("%d lost: %v", lost, err)
+		}
+	})
+}

@@ -18,6 +18,7 @@
 // No timeout decides whether a batch is lost or only slow. Every second A repeats "coming" by
 // datagram and "sent" on the stream, but never the batch. On a slow stream, "sent" waits behind the batch. If the stream has
 // broken, "sent" takes a new one and is answered at once. B then asks for what it still lacks.
+// A gives up only after a minute in which its driver has reported no progress of the stream.
 //
 // The size of a batch follows the speed of the link, so that the queue of the link stays short and
 // probes are not late.

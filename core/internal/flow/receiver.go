@@ -93,6 +93,15 @@ func (r *Receiver) notePromise(now member.Time, from member.NodeID, m *wire.Flow
 	}
 }
 
+// OnProgress notes that the stream from a peer is slow, but works. Its reminders may be lost in a full queue, or wait behind the batch.
+func (r *Receiver) OnProgress(now member.Time, id member.NodeID) {
+	for i := range r.sources {
+		if s := &r.sources[i]; s.id == id && now < s.until {
+			s.until = max(s.until, now.Add(silenceMax))
+		}
+	}
+}
+
 // Reliable is [Receiver.Source] without the peers whose batches do not arrive. To wait for one of them
 // again would keep a node from those with a working path. It also passes over one peer whose batch is late,
 // since that peer may be the slow one. If the next is late as well, this node is, and more copies would not help.

@@ -30,8 +30,7 @@ const (
 	batchTrips = 5
 	// remindEvery is the pause between reminders. It also keeps the stream from being closed as idle.
 	remindEvery = time.Second
-	// giveUpAfter ends a transfer on a stream that hangs. The largest value takes that long at
-	// 70 kbit/s.
+	// giveUpAfter ends a transfer that has made no progress for that long.
 	giveUpAfter = time.Minute
 	// keepFor is how long the speed of a link is remembered after a batch.
 	keepFor = 10 * time.Second
@@ -58,6 +57,7 @@ type transfer struct {
 	size    int
 	left    uint64
 	sent    member.Time
+	moved   member.Time // when it was sent, or last made progress
 	waiting bool        // the peer has not taken it yet
 	due     member.Time // of the next reminder while waiting; otherwise of being forgotten
 
@@ -111,6 +111,7 @@ func (s *Sender) Answered(now member.Time, to effect.Peer, first, size int, left
 	}
 	s.batches++
 	t.to, t.batch, t.size, t.left, t.sent, t.waiting = to, s.batches, size, left, now, true
+	t.moved = now
 	s.setDue(t, now.Add(remindEvery))
 
 	s.tell(t, wire.FlowComing, effect.Stream)
@@ -199,6 +200,13 @@ func (t *transfer) reminderPause(now member.Time) time.Duration {
 	return remindEvery
 }
 
+// OnProgress notes that the stream to a peer is slow, but works.
+func (s *Sender) OnProgress(now member.Time, id member.NodeID) {
+	if t := s.find(id); t != nil {
+		t.moved = now
+	}
+}
+
 // Unreachable ends the transfers to an address to which no stream can be opened.
 func (s *Sender) Unreachable(addr netip.AddrPort) {
 	s.transfers = slices.DeleteFunc(s.transfers, func(t *transfer) bool { return t.to.Addr == addr })
@@ -218,7 +226,7 @@ func (s *Sender) Tick(now member.Time) {
 		return
 	}
 	s.transfers = slices.DeleteFunc(s.transfers, func(t *transfer) bool {
-		return now >= t.due && (!t.waiting || now.Sub(t.sent) >= giveUpAfter)
+		return now >= t.due && (!t.waiting || now.Sub(t.moved) >= giveUpAfter)
 	})
 	if len(s.transfers) == 0 {
 		s.transfers = nil

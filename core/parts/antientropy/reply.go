@@ -234,6 +234,9 @@ func (r *Reply) Transfers() int { return len(r.debts) }
 // Unreachable stops telling the peer at an address that batches are coming, so that it asks another member.
 func (r *Reply) Unreachable(addr netip.AddrPort) { r.flow.Unreachable(addr) }
 
+// OnProgress notes that the stream to a peer is slow, but works.
+func (r *Reply) OnProgress(now member.Time, id member.NodeID) { r.flow.OnProgress(now, id) }
+
 // tick sends reminders, and drops the debts of transfers that were given up.
 func (r *Reply) tick(now member.Time) {
 	r.flow.Tick(now)

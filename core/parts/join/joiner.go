@@ -232,6 +232,15 @@ func (j *Joiner) failEach(now member.Time, e effect.Event, failed func(*attempt)
 	}
 }
 
+// OnProgress gives more time to the joins that wait for the node at an address, since its answer is arriving.
+func (j *Joiner) OnProgress(now member.Time, addr netip.AddrPort) {
+	for i := range j.open {
+		if j.open[i].at() == addr {
+			j.open[i].renew(now)
+		}
+	}
+}
+
 // FailAt fails the joins that wait for the node at an address.
 func (j *Joiner) FailAt(now member.Time, addr netip.AddrPort, e effect.Event) {
 	j.failEach(now, e, func(one *attempt) bool { return one.at() == addr })

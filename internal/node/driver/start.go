@@ -101,6 +101,9 @@ func (d *Driver) assemble(ctx context.Context, cfg *Config) error {
 	}
 	d.streams = streams.New(streams.Config{
 		ID: cfg.Identity.ID(), Transport: d.Transport, Proof: d.Proof, Drops: d.Drops, Log: d.log, Frames: d.frames,
+		Progress: func(peer member.NodeID, addr netip.AddrPort) {
+			d.post(func(l *Loop) { l.Step(&core.Progress{Peer: peer, Addr: addr}) })
+		},
 		Unreachable: func(addr netip.AddrPort, err error) { d.post(func(l *Loop) { l.joins.unreachable(addr, err) }) },
 		Context:     d.ctx, Running: &d.running,
 	})

@@ -3,7 +3,6 @@ package streams
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/netip"
 	"time"
 )
@@ -44,18 +43,4 @@ func (s *Pool) knock(addr netip.AddrPort) error {
 		return nil
 	}
 	return err
-}
-
-// firstRead notes whether anything was read from a connection.
-type firstRead struct {
-	net.Conn
-	any bool
-}
-
-func (c *firstRead) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	if n > 0 && !c.any {
-		c.any = true
-	}
-	return n, err
 }

@@ -26,13 +26,23 @@ type link struct {
 	peer    member.NodeID
 
 	idleAfter  time.Duration
-	timer      *time.Timer // closes the link after idleAfter without any bytes
+	timer      *time.Timer // calls expire
 	used       time.Time   // when bytes were last read or written
 	queue      queue
 	writing    bool // a goroutine empties the queue
 	delivering bool // a frame waits for the driver
 	unanswered bool // a frame was received, and none was sent since
 	closed     bool
+	signals    signal // to be sent
+
+	arriving   time.Time // when the incomplete frame began to arrive, or was last reported; zero between frames
+	progressed time.Time // when a slow frame last advanced
+
+	state     linkState
+	keepFor   time.Duration // how long it may rest; 0: this end does not keep it
+	kept      bool          // both ends keep it
+	handshake time.Duration // how long it took to open
+	fallback  destination   // while it is waking
 
 	sealed  bool          // the peer has proven a ring key; false on insecure streams
 	key     seal.KeyID    // that key
@@ -42,7 +52,7 @@ type link struct {
 
 // open makes a link usable after its handshake. It returns false if the link or the pool was closed
 // meanwhile.
-func (l *link) open(conn *seal.Conn, raw net.Conn) bool {
+func (l *link) open(conn *seal.Conn, raw net.Conn, began time.Time) bool {
 	s := l.pool
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -50,6 +60,8 @@ func (l *link) open(conn *seal.Conn, raw net.Conn) bool {
 		return false
 	}
 	l.conn, l.raw, l.peer, l.used = conn, raw, conn.Peer(), time.Now()
+	l.handshake = l.used.Sub(began)
+	l.timer = time.AfterFunc(l.idleAfter, l.expire)
 	if !l.dialled {
 		s.links = append(s.links, l)
 	}
@@ -61,22 +73,24 @@ func (l *link) open(conn *seal.Conn, raw net.Conn) bool {
 	l.key, l.sealed = conn.Key()
 	s.proven(l)
 	s.opened++
-	l.timer = time.AfterFunc(l.idleAfter, l.expire)
-	if l.queue.len() > 0 {
-		l.startWriting()
-	}
+	s.open++
+	l.startWriting()
 	return true
 }
 
-// expire closes an idle link, unless it is idle because this node is slow to take a frame.
+// expire closes a link whose time is over, or lets it rest.
 func (l *link) expire() {
 	l.pool.mu.Lock()
 	defer l.pool.mu.Unlock()
-	if l.delivering && !l.closed {
-		l.timer.Reset(l.idleAfter)
-		return
+	switch left := l.patience(); {
+	case l.closed:
+	case l.state == active && left > 0:
+		l.timer.Reset(left)
+	case l.state == active && l.mayRest():
+		l.becomeResting()
+	default:
+		l.pool.remove(l)
 	}
-	l.pool.remove(l)
 }
 
 // end closes a broken link and removes it from the pool. Its reader then counts the lost frames.
@@ -117,48 +131,50 @@ func (l *link) close() (lost int) {
 	return lost
 }
 
-// moved notes that bytes were read or written.
+// moved notes that bytes were written.
 func (l *link) moved() {
 	l.pool.mu.Lock()
 	defer l.pool.mu.Unlock()
-	if l.closed {
-		return
-	}
-	l.used = time.Now()
-	l.timer.Reset(l.idleAfter)
+	l.touch()
 }
 
-// answered notes that a contact has answered a join, so that the usual idle time applies again.
-func (l *link) answered() {
-	l.pool.mu.Lock()
-	defer l.pool.mu.Unlock()
-	if l.dialled {
-		l.idleAfter = idleDialled
+// touch begins the idle time of an active link anew. The caller holds the pool's lock.
+func (l *link) touch() {
+	if !l.closed && l.state == active {
+		l.used = time.Now()
+		l.timer.Reset(l.idleAfter)
 	}
 }
 
 // canClose reports whether a link may be closed to make room for another. It may not while the peer
-// waits for a reply, which can take this node a while.
+// waits for a reply, which can take this node a while, or while a slow frame advances.
 func (l *link) canClose(now time.Time) bool {
 	rest := evictIdle
-	if l.unanswered {
+	if l.unanswered || !l.arriving.IsZero() || now.Sub(l.progressed) < idleDialled {
 		rest = idleDialled
 	}
-	return l.conn != nil && l.held == nil && !l.writing && !l.delivering && now.Sub(l.used) >= rest
+	return l.conn != nil && l.state != waking && l.held == nil && !l.writing && !l.delivering && now.Sub(l.used) >= rest
 }
 
 // enqueue adds a frame. The caller holds the pool's lock.
 func (l *link) enqueue(c class, f outFrame) {
 	l.queue.push(c, f)
 	l.pool.queued += f.size()
-	if l.conn != nil && !l.writing {
-		l.startWriting()
-	}
+	l.startWriting()
 }
 
+// hasOutput reports whether something can be written now. The caller holds the pool's lock.
+func (l *link) hasOutput() bool {
+	hasFrames := l.state == active && l.queue.len() > 0
+	return l.conn != nil && !l.closed && (l.signals != 0 || hasFrames)
+}
+
+// startWriting starts the writer if one is needed. The caller holds the pool's lock.
 func (l *link) startWriting() {
-	l.writing = true
-	l.pool.cfg.Running.Go(l.write)
+	if !l.writing && l.hasOutput() {
+		l.writing = true
+		l.pool.cfg.Running.Go(l.write)
+	}
 }
 
 // write sends the queued frames. If that fails, it ends the link, whose reader counts the frames
@@ -167,7 +183,7 @@ func (l *link) write() {
 	var start []byte
 	for {
 		f, count := l.nextFrames()
-		if count == 0 {
+		if f.size() == 0 {
 			return
 		}
 		if err := l.writeFrame(f, &start); err != nil {
@@ -208,17 +224,23 @@ func (l *link) writeChunks(b []byte) error {
 }
 
 // nextFrames removes the frames for one write from the queue. If there are none, the writer
-// has to end.
+// has to end. Signals go first, and are not counted as frames.
 func (l *link) nextFrames() (f outFrame, count int) {
 	s := l.pool
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if l.closed || l.queue.len() == 0 {
+	if !l.hasOutput() {
 		l.writing = false
+		return f, 0
+	}
+	if l.signals != 0 {
+		f = l.signals.frame()
+		l.signals = 0
 		return f, 0
 	}
 	f, count = l.queue.popRun()
 	l.unanswered = false
+	l.touch()
 	s.queued -= f.size()
 	return f, count
 }
@@ -227,10 +249,9 @@ func (l *link) nextFrames() (f outFrame, count int) {
 func (l *link) read() error {
 	var header [wire.FrameHeaderSize]byte
 	for {
-		if err := l.fill(header[:]); err != nil {
+		if _, err := io.ReadFull(l.conn, header[:]); err != nil {
 			return err
 		}
-		l.answered()
 		size, err := wire.FrameLength(header[:])
 		if err != nil {
 			l.pool.cfg.Drops.Add(drops.Frame)
@@ -240,11 +261,16 @@ func (l *link) read() error {
 		if err != nil {
 			return err
 		}
+		l.onFrameEnd()
 		if err := l.proceed(); err != nil {
 			return err
 		}
-		l.pool.framesReceived.Add(1)
 		l.pool.bytesReceived.Add(uint64(wire.FrameHeaderSize + size))
+		if s, ok := parseSignal(payload); ok {
+			l.onSignal(s)
+			continue
+		}
+		l.pool.framesReceived.Add(1)
 		if !l.deliver(Frame{l.peer, l.addr, payload}) {
 			return net.ErrClosed
 		}
@@ -264,17 +290,9 @@ func (l *link) payload(size int) ([]byte, error) {
 		have := len(b)
 		part := min(size-have, chunkSize)
 		b = slices.Grow(b, part)[:have+part]
-		if err := l.fill(b[have:]); err != nil {
+		if _, err := io.ReadFull(l.conn, b[have:]); err != nil {
 			return nil, err
 		}
 	}
 	return b, nil
-}
-
-func (l *link) fill(b []byte) error {
-	if _, err := io.ReadFull(l.conn, b); err != nil {
-		return err
-	}
-	l.moved()
-	return nil
 }

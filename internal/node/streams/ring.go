@@ -43,6 +43,11 @@ func (s *Pool) SetRing(ring *seal.Ring, also func(*seal.Ring) error, addrOf func
 		return err
 	}
 	s.keys, s.addrOf = ring.KeyIDs(), addrOf
+	for _, l := range slices.Clone(s.links) {
+		if l.state == resting && l.sealed && l.key != s.keys[0] { // a proof would cost as much as a new link
+			s.remove(l)
+		}
+	}
 	for _, links := range s.peers {
 		for _, l := range links {
 			l.check()

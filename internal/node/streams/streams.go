@@ -17,6 +17,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/errno"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
+	"github.com/hearsay-gossip/hearsay/internal/reuse"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -53,8 +54,7 @@ const (
 	// idleJoin is how long a contact may take to answer a join. The core gives up after the same
 	// time.
 	idleJoin = 10 * time.Second
-	// chunkSize is how many bytes are read or written at once. At least as many must pass within
-	// the idle time, which is 4 KiB a second, or the stream is closed.
+	// chunkSize is how many bytes are read or written at once.
 	chunkSize = 12 << 10
 	// evictIdle is how long a stream must have been idle before it may be closed to make room
 	// for another.
@@ -97,6 +97,8 @@ type Config struct {
 	// Unreachable is called for each stream that could not be opened, and for each that ended
 	// before a contact of unknown ID had answered.
 	Unreachable func(netip.AddrPort, error)
+	// Progress is called about once a second while a frame to or from a peer advances slowly.
+	Progress func(member.NodeID, netip.AddrPort)
 
 	Context context.Context // ends when the node stops
 	Running *sync.WaitGroup // of the goroutines of the node
@@ -119,7 +121,7 @@ var (
 )
 
 // Pool holds the streams to all peers. A stream is opened when there is something to send, is
-// used in both directions, and is closed when idle. The methods of a pool are safe for
+// used in both directions, and is closed when idle, unless it is kept; see keep.go. The methods of a pool are safe for
 // concurrent use.
 type Pool struct {
 	cfg Config
@@ -135,6 +137,11 @@ type Pool struct {
 	queued  int                       // bytes in all queues
 	inbound int                       // accepted streams, including those still in the handshake
 	opened  uint64
+	open    uint64 // links whose handshake is done
+
+	began    time.Time // the zero of the times in history
+	history  reuse.History
+	reserved int // links whose keepFor is set
 
 	keys    []seal.KeyID // of the ring, the primary one first; nil until the ring changes
 	addrOf  func(member.NodeID) (netip.AddrPort, bool)
@@ -151,7 +158,7 @@ type destination struct {
 
 // New returns a pool without streams.
 func New(cfg Config) *Pool {
-	s := &Pool{cfg: cfg, proving: make(map[member.NodeID]bool)}
+	s := &Pool{cfg: cfg, began: time.Now(), proving: make(map[member.NodeID]bool)}
 	s.clear()
 	return s
 }
@@ -189,6 +196,9 @@ func (s *Pool) send(to destination, payload, tail []byte) {
 	case !l.queue.room(c, f.size()) || s.queued+f.size() > allQueuesMax:
 		s.cfg.Drops.Add(drops.StreamQueue)
 	default:
+		if reuse.IsData(payload) {
+			l.noteData(to.to)
+		}
 		l.enqueue(c, f)
 	}
 }
@@ -197,7 +207,11 @@ func (s *Pool) send(to destination, payload, tail []byte) {
 // if there are too many links.
 func (s *Pool) linkTo(to destination) *link {
 	if open := s.peers[to.to]; len(open) > 0 && !to.fresh {
-		return open[len(open)-1]
+		l := open[len(open)-1]
+		if l.state == resting {
+			l.becomeWaking(to)
+		}
+		return l
 	}
 	if l := s.dialled[to]; l != nil {
 		return l
@@ -242,6 +256,7 @@ func (s *Pool) logFailure(addr netip.AddrPort, err error) {
 func (s *Pool) connect(l *link) error {
 	ctx, cancel := context.WithTimeout(s.cfg.Context, dialTimeout)
 	defer cancel()
+	began := time.Now()
 	raw, err := s.cfg.Transport.Dial(ctx, l.addr)
 	if err != nil {
 		if broken := (*net.OpError)(nil); errors.As(err, &broken) && broken.Err != nil {
@@ -249,7 +264,7 @@ func (s *Pool) connect(l *link) error {
 		}
 		return fmt.Errorf("dial %s: %w", l.addr, err)
 	}
-	conn, err := s.cfg.Proof.Client(ctx, raw, l.to.to)
+	conn, err := s.cfg.Proof.Client(ctx, &watchedConn{Conn: raw, link: l}, l.to.to)
 	if err != nil {
 		return fmt.Errorf("%s: %w", l.addr, err)
 	}
@@ -257,7 +272,7 @@ func (s *Pool) connect(l *link) error {
 		_ = raw.Close() // this node has dialled itself
 		return fmt.Errorf("%s: %w", l.addr, ErrSelf)
 	}
-	if !l.open(conn, raw) {
+	if !l.open(conn, raw, began) {
 		_ = raw.Close() // the pool is closing
 		return net.ErrClosed
 	}
@@ -306,9 +321,10 @@ func (s *Pool) serve(raw net.Conn) {
 		s.mu.Unlock()
 	}()
 	from := addrPort(raw.RemoteAddr())
-	first := &firstRead{Conn: raw}
-	conn, err := s.cfg.Proof.Server(s.cfg.Context, first)
-	if errors.Is(err, seal.StreamClosed) && !first.any {
+	l := &link{pool: s, addr: from, idleAfter: idleAccepted}
+	watched, began := &watchedConn{Conn: raw, link: l}, time.Now()
+	conn, err := s.cfg.Proof.Server(s.cfg.Context, watched)
+	if errors.Is(err, seal.StreamClosed) && !watched.any {
 		return // a member has knocked, or a load balancer has checked the port
 	}
 	if errors.Is(err, seal.ErrDelivery) {
@@ -319,8 +335,7 @@ func (s *Pool) serve(raw net.Conn) {
 		s.logFailure(from, err)
 		return
 	}
-	l := &link{pool: s, addr: from, idleAfter: idleAccepted}
-	if conn.Peer() == s.cfg.ID || !l.open(conn, raw) {
+	if conn.Peer() == s.cfg.ID || !l.open(conn, raw, began) {
 		_ = raw.Close() // this node has dialled itself, or the pool is closing
 		return
 	}
@@ -354,12 +369,19 @@ func (s *Pool) evict(dialled bool) bool {
 
 // remove closes a link and removes it from the pool. Its reader ends then. The caller holds mu.
 func (s *Pool) remove(l *link) {
+	if l.closed {
+		return
+	}
+	if l.keepFor > 0 {
+		s.reserved--
+	}
 	l.closed, l.revoked = true, l.revoked || l.held != nil
 	l.release()
 	if l.timer != nil {
 		l.timer.Stop()
 	}
 	if l.raw != nil {
+		s.open--
 		_ = l.raw.Close() // its reader returns; there is no one to tell
 	}
 	if i := slices.Index(s.links, l); i >= 0 {
@@ -376,6 +398,9 @@ func (s *Pool) remove(l *link) {
 	}
 	if len(s.links) == 0 {
 		s.clear()
+	}
+	if l.state == waking && !s.closed {
+		l.redial()
 	}
 }
 
@@ -405,14 +430,8 @@ func (s *Pool) Abandon(ip netip.Addr) {
 func (s *Pool) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stats := Stats{
+	return Stats{
 		FramesSent: s.framesSent.Load(), FramesReceived: s.framesReceived.Load(),
-		BytesSent: s.bytesSent.Load(), BytesReceived: s.bytesReceived.Load(), Opened: s.opened,
+		BytesSent: s.bytesSent.Load(), BytesReceived: s.bytesReceived.Load(), Opened: s.opened, Open: s.open,
 	}
-	for _, l := range s.links {
-		if l.conn != nil {
-			stats.Open++
-		}
-	}
-	return stats
 }

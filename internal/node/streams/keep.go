@@ -1,0 +1,106 @@
+package streams
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/node/drops"
+	"github.com/hearsay-gossip/hearsay/internal/reuse"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// A link that both ends have agreed to keep rests when it would otherwise be closed as idle. It may break unnoticed
+// then, as when the peer's host restarts. So no frame is written to it before the peer has answered a signal. Without
+// an answer the frames move to a new link.
+//
+// The callers of all methods in this file hold the pool's lock.
+
+// linkState says whether frames may be written to an open link.
+type linkState uint8
+
+const (
+	active  linkState = iota
+	resting           // it is idle and kept
+	waking            // frames wait for the answer to a signal
+)
+
+// A link may take as long to wake as its handshake took, which had several round trips, but at least wakeMin.
+// TCP retransmits a lost segment within that time.
+const wakeMin = 300 * time.Millisecond
+
+// noteData notes that data is sent on a link, and asks the peer to keep the link if it was needed after a pause.
+func (l *link) noteData(peer member.NodeID) {
+	s := l.pool
+	pause, again := s.history.Note(member.Time(time.Since(s.began)), peer)
+	if !again || pause < idleDialled || !l.reserve(reuse.After(pause)) {
+		return
+	}
+	if !l.kept {
+		l.tell(signalKeep)
+	}
+}
+
+// grantKeep answers a peer that wants to keep the link. The end that has asked first decides for how long.
+func (l *link) grantKeep() {
+	if l.keepFor > 0 || l.reserve(reuse.KeepMax) {
+		l.kept = true
+		l.tell(signalKept)
+	}
+}
+
+// reserve counts a link among the kept ones, for at least some time, and reports whether it could. A join and a
+// fresh probe must find no old link of their kind.
+func (l *link) reserve(d time.Duration) bool {
+	s := l.pool
+	if l.keepFor == 0 {
+		oneOff := l.dialled && (l.to.fresh || l.to.to.IsZero())
+		if oneOff || l.closed || s.reserved == reuse.KeptMax {
+			return false
+		}
+		s.reserved++
+	}
+	l.keepFor = max(l.keepFor, d)
+	return true
+}
+
+// mayRest reports whether a silent link is kept, and does not hang in a frame.
+func (l *link) mayRest() bool { return l.kept && !l.writing && l.arriving.IsZero() }
+
+func (l *link) becomeResting() {
+	l.state = resting
+	l.timer.Reset(l.keepFor)
+}
+
+// becomeWaking tests a resting link. to is where to dial if that fails.
+func (l *link) becomeWaking(to destination) {
+	l.state = waking
+	l.fallback = to
+	l.timer.Reset(max(l.handshake, wakeMin))
+	l.tell(signalKeep)
+}
+
+func (l *link) becomeActive() {
+	l.state = active
+	l.touch()
+	l.startWriting()
+}
+
+// redial moves the frames of a link that did not wake to another one.
+func (l *link) redial() {
+	s := l.pool
+	next := s.linkTo(l.fallback)
+	waiting := l.queue
+	l.queue = queue{}
+	s.queued -= waiting.bytes()
+	if next == nil {
+		s.cfg.Drops.AddSome(drops.StreamLimit, waiting.len())
+		return
+	}
+	if next.reserve(l.keepFor) {
+		next.tell(signalKeep)
+	}
+	for c := range classes {
+		for _, f := range waiting.of[c].queue {
+			next.enqueue(c, f)
+		}
+	}
+}

@@ -1,0 +1,86 @@
+package sim_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/sim"
+)
+
+func TestTheLargestValuePassesANarrowLink(t *testing.T) {
+	testsize.Large(t)
+	const size = 512 << 10
+	for _, kbit := range []int{32, 64, 256} {
+		for _, nodes := range []int{2, 5} {
+			for _, way := range []string{"initial sync", "write", "send"} {
+				t.Run(fmt.Sprintf("%s, %d kbit, %d nodes", way, kbit, nodes), func(t *testing.T) {
+					lab, last := sim.Prepare(t, sim.Options{Nodes: nodes}), nodes-1
+					put := func() { must(t, done(lab.Node(0).Facts("").Put(t.Context(), "k", strings.Repeat("x", size)))) }
+					arrived := func() bool { return lab.Node(last).Lag().Facts == 1 }
+					lab.SetLink(last, sim.Link{Bandwidth: kbit * 125})
+					lab.Start(0)
+					for i := 1; i < last; i++ {
+						lab.Start(i, 0)
+					}
+					if way == "initial sync" {
+						put()
+					} else {
+						lab.Start(last, 0)
+					}
+					lab.Advance(20 * time.Second)
+					began, before := lab.Now(), lab.Stats().FrameBytes
+					switch way {
+					case "initial sync":
+						lab.Start(last, 0)
+					case "write":
+						put()
+						before += uint64(nodes-2) * size
+					case "send":
+						sending, err := lab.Node(0).Send(t.Context(), lab.Node(last).Self().ID, "t", make([]byte, size))
+						must(t, err)
+						arrived = func() bool { ended, err := sending.Ended(); return ended && err == nil }
+					}
+					least := size * time.Second / time.Duration(kbit*125)
+					for !arrived() && lab.Now()-began < 10*least {
+						lab.Advance(time.Second)
+					}
+					took, copies := float64(lab.Now()-began)/float64(least), float64(lab.Stats().FrameBytes-before)/size
+					t.Logf("%.2f times the least time, %.2f copies", took, copies)
+					if most := float64(nodes + 1); took > most { // at worst, the node asks each member once
+						t.Errorf("want at most %v times the least time", most)
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestSeldomLargeWritesReuseTheirConnections(t *testing.T) {
+	for _, nodes := range []int{3, 12} {
+		lab := sim.Prepare(t, sim.Options{Nodes: nodes})
+		lab.Start(0)
+		for i := 1; i < nodes; i++ {
+			lab.Start(i, 0)
+		}
+		handshakes := func(writes int, pause time.Duration) int {
+			before := lab.Stats().Connections
+			for range writes {
+				lab.Advance(pause)
+				must(t, done(lab.Node(0).Facts("").Put(t.Context(), "k", strings.Repeat("x", 4000))))
+				lab.Advance(time.Second)
+			}
+			return int(lab.Stats().Connections - before)
+		}
+		handshakes(2, 10*time.Second)
+		if got := handshakes(10, 10*time.Second); got >= nodes-1 {
+			t.Errorf("%d nodes: ten writes have taken %d handshakes", nodes, got)
+		}
+		lab.Advance(time.Minute)
+		if got := handshakes(1, 0); got < nodes-1 {
+			t.Errorf("%d nodes: a write after a long pause has taken only %d handshakes", nodes, got)
+		}
+	}
+}
