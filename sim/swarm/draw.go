@@ -41,6 +41,9 @@ func Draw(seed Seed, limits Limits) *Schedule {
 	if starting(seed) {
 		return drawKind(seed, limits, (*drawing).firstStarts)
 	}
+	if losesHolders(seed) {
+		return drawKind(seed, limits, (*drawing).lostHolders)
+	}
 	return drawKind(seed, limits, (*drawing).failures)
 }
 
