@@ -135,15 +135,15 @@ func Diagnose(ctx context.Context, cfg Config) (api.Diagnosis, error) {
 			cfg.DataDir = "" // a read would hang, too
 		}
 	}
-	findings = append(findings, cannotStart(ValidateFiles(cfg), "Mend the file, or the setting that names it.")...)
+	findings = append(findings, cannotStart(ValidateFiles(cfg), "Fix the file, or the setting that names it.")...)
 	operator, err := cfg.ring()
 	if err != nil {
 		return doctor.NewDiagnosis(findings, nil, []string{noTrials}), ctx.Err()
 	}
-	findings = append(findings, cannotStart(cfg.findData(operator), "Mend the file, or its permissions.")...)
+	findings = append(findings, cannotStart(cfg.findData(operator), "Fix the file, or its permissions.")...)
 	ring, err := cfg.ringFiles().load(operator)
 	if err != nil {
-		findings, ring = append(findings, cannotStart(err, "Mend the file, or remove it.")...), operator
+		findings, ring = append(findings, cannotStart(err, "Fix the file, or remove it.")...), operator
 	}
 	findings = append(findings, cannotStart(cfg.ownsData(ring), "Restore the ring.key of that cluster, or use an empty data directory.")...)
 

@@ -49,7 +49,7 @@ var features = [...]struct {
 	FeatureIntroduction:      {"introduction", 2, "0.2", "the first session of a node follows from its record"},
 	FeatureFlow:              {"flow", 3, "0.3", "flow control for large answers"},
 	FeatureEvidence:          {"evidence", 4, "0.4", "context, echo, unsure and published prove the age of data"},
-	FeatureRoutes:            {"routes", 4, "0.4", "detours and fragments go around a broken path"},
+	FeatureRoutes:            {"routes", 4, "0.4", "TCP fallback and fragments go around a broken path"},
 	FeatureZones:             {"zones", 4, "0.4", "a broadcast crosses into each zone once"},
 	FeatureAbsence:           {"absence", 4, "0.4", "rounds of cleanup end while members are dead"},
 	FeatureRestore:           {"restore", 4, "0.4", "one writer may fill the store from a backup"},

@@ -29,7 +29,7 @@ func (s *Server) endpoints() []endpoint {
 		{"POST", v1 + "leave", with(ownBody, members.leave), agentWrite, ownState, "Leave the cluster and stop the agent", "", struct{}{}, api.LeaveReport{}},
 		{"GET", v1 + "retire", members.retirable, operatorWrite, ownState, "The dead members that can be marked as left", "", nil, api.Retirable{}},
 		{"POST", v1 + "retire", with(ownBody, members.retire), operatorWrite, ownState, "Mark a dead member as left", "", api.RetireRequest{}, struct{}{}},
-		{"POST", v1 + "bootstrap", with(ownBody, members.bootstrap), operatorWrite, ownState, "Let an agent that is not loaded go on with the data that it has", "", struct{}{}, struct{}{}},
+		{"POST", v1 + "bootstrap", with(ownBody, members.bootstrap), operatorWrite, ownState, "Let an agent that has not synced go on with the data that it has", "", struct{}{}, struct{}{}},
 		{"GET", v1 + "reach", members.reach, onAll(acl.Node, acl.Read), memberView, "Which member could reach which, at the last probe", "", nil, api.Reachability{}},
 		{"POST", v1 + "report", with(ownBody, members.report), agentWrite, ownState, "Report whether a request to a member succeeded", "", api.Report{}, struct{}{}},
 		{"GET", v1 + "meta", meta.own, selfRead, ownState, "The metadata of this node", "", nil, []api.MetaEntry{}},

@@ -240,7 +240,7 @@ func (c *forceLeaveCmd) Validate() error {
 
 // Help is shown below the line of the command.
 func (forceLeaveCmd) Help() string {
-	return "The other members then stop trying to reach it. Use it only for a member that will not come back: if it runs behind a partition, this side may take itself for the larger one."
+	return "The other members then stop trying to reach it. Use it only for a member that will not come back: if it runs behind a partition, this side may mistake itself for the larger side."
 }
 
 // target is a member to be retired.

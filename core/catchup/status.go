@@ -82,11 +82,11 @@ var (
 	ErrRefused  = errors.New("the cluster uses a ring key that this node lacks")
 	ErrPeers    = errors.New("waiting for the peers of the last run")
 	ErrStarting = errors.New("waiting for other members that are starting, too")
-	ErrLoading  = errors.New("loading members and shared facts from the cluster")
+	ErrLoading  = errors.New("syncing members and shared facts from the cluster")
 	ErrStalled  = errors.New("members, metadata or shared facts are missing, and no member sends them")
 	// ErrInPart comes from a catalog, whose node is loaded. It says nothing about the shared facts.
 	ErrInPart = errors.New("the services of a host have arrived only in part")
-	ErrLost   = errors.New("the members from which this node was loading are gone")
+	ErrLost   = errors.New("the members from which this node was syncing are gone")
 	// ErrEmptyList is the [ErrNoName] of seed commands that print nothing. They say that there is no other node, whereas
 	// a name that does not exist may be misspelt.
 	ErrEmptyList = fmt.Errorf("%w", ErrNoName)

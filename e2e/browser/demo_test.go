@@ -78,7 +78,7 @@ func TestDemo(t *testing.T) {
 	p.wait("the repair is drawn", `document.querySelector(".tree .edge.repair") !== null`)
 	p.shows("ada sees 30 live members")
 	p.press("overload", "Another program fills the link")
-	p.shows("30 of 30 nodes have fallen back")
+	p.shows("30 of 30 nodes are overloaded")
 	p.shows("All nodes have recovered")
 	p.shows("ada sees 30 live members")
 	p.press("lose", "30 % of all packets are lost")

@@ -77,7 +77,7 @@ func moveFacts(cfg Config, to string) error {
 	if err := cfg.FS.Rename(from, filepath.Join(to, factsDir)); err != nil {
 		return err
 	}
-	cfg.Logger.Warn("shared facts given up, since they may come from an expelled node; loading those of the cluster", "copy", to)
+	cfg.Logger.Warn("shared facts given up, since they may come from an expelled node; syncing from the cluster", "copy", to)
 	return errors.Join(cfg.FS.SyncDir(to), cfg.FS.SyncDir(cfg.Dir))
 }
 

@@ -227,7 +227,7 @@ const overloadFor = 10 * time.Second
 
 func (p *page) overload(context.Context, order) (outcome, error) {
 	p.cluster.network.link.fill(len(p.cluster.places), overloadFor)
-	return outcome{Said: fmt.Sprintf("Another program fills the link that all nodes share, for %v. Every answer is late, and resends would only "+
+	return outcome{Said: fmt.Sprintf("Another program fills the link that all nodes share, for %v. Every answer is late, and retransmissions would only "+
 		"lengthen the queue. So the nodes fall back to plain gossip, and recover when the queue has drained.", overloadFor)}, nil
 }
 

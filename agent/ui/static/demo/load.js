@@ -51,7 +51,7 @@ export class LoadChart {
  */
 function phase(load, nodes) {
 	if (load.queueMillis > 0) {
-		return `Packets wait for ${load.queueMillis} ms, and ${load.fallenBack} of ${nodes} nodes have fallen back to plain gossip.`;
+		return `Packets wait for ${load.queueMillis} ms, and ${load.fallenBack} of ${nodes} nodes are overloaded.`;
 	}
 	return load.fallenBack > 0 ? `The queue has drained. Nodes that are still speeding up: ${load.fallenBack}.` : "All nodes have recovered.";
 }
