@@ -100,7 +100,7 @@ linters:
             - {pkg: github.com/hearsay-gossip/hearsay/core, desc: only the node and sim drive the machine}
         node-wing: # see internal/node; agent/recent queues messages as the node does, and the doctor resolves seeds as it does
           list-mode: lax
-          files: ["$all", "!${base-path}/*.go", "!${base-path}/apitest/**", "!**/internal/node/**", "!**/agent/recent/recent.go", "!${base-path}/agent/doctor.go"]
+          files: ["$all", "!${base-path}/*.go", "!${base-path}/apitest/**", "!**/internal/{door,node}/**", "!**/agent/recent/recent.go", "!${base-path}/agent/doctor.go"]
           deny:
             - {pkg: github.com/hearsay-gossip/hearsay/internal/node, desc: see the node through the root API}
         below-root:

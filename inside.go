@@ -13,6 +13,8 @@ type inside struct{}
 
 type hinged = hinge.To[inside]
 
+var _ = Node{}.hinged // only other packages use it, which the linter cannot see
+
 func (inside) Start(ctx context.Context, cfg Config, dir *datadir.Dir) (*Node, error) {
 	return start(ctx, cfg, dir)
 }

@@ -11,6 +11,8 @@ type inside struct{}
 
 type hinged = hinge.To[inside]
 
+var _ = Agent{}.hinged // only other packages use it, which the linter cannot see
+
 // RingPath returns the path of the ring.key that an agent with these settings uses. After a rotation that is the one
 // in its data directory. Only SecretDir, DataDir and DataOwner matter.
 func (inside) RingPath(cfg Config) (string, error) {

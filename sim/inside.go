@@ -10,6 +10,8 @@ type inside struct{}
 
 type hinged = hinge.To[inside]
 
+var _ = Cluster{}.hinged // only other packages use it, which the linter cannot see
+
 // Offer is a call of Broadcast at a node; see [Cluster.offerCall].
 func (inside) Offer(c *Cluster, node int, call *publishers.Call) bool { return c.offerCall(node, call) }
 

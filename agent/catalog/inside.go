@@ -7,6 +7,8 @@ type inside struct{}
 
 type hinged = hinge.To[inside]
 
+var _ = Catalog{}.hinged // only other packages use it, which the linter cannot see
+
 // StartUnpublished is [Start], but keeps the services of this node from other members until [Own.Run], so that the
 // caller can bring the saved ones up to date first.
 func (inside) StartUnpublished(cfg Config) (*Catalog, error) { return startCatalog(cfg, true) }
