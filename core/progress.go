@@ -7,4 +7,5 @@ func (m *Machine) onProgress(now Time, in *Progress) {
 	m.incoming.OnProgress(now, in.Peer)
 	m.sync.Reply().OnProgress(now, in.Peer)
 	m.facts.OnProgress(now, in.Peer)
+	m.fetch.OnProgress(now, in.Peer)
 }

@@ -1,11 +1,13 @@
 package sim_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
@@ -34,7 +36,11 @@ func TestTheLargestValuePassesANarrowLink(t *testing.T) {
 					began, before := lab.Now(), lab.Stats().FrameBytes
 					switch way {
 					case "initial sync":
-						lab.Start(last, 0)
+						lab.Start(last, 0).OnLoading(true, nil, func(err error) {
+							if errors.Is(err, catchup.ErrStalled) {
+								t.Errorf("after %v: %v", lab.Now()-began, err)
+							}
+						})
 					case "write":
 						put()
 						before += uint64(nodes-2) * size

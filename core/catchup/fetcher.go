@@ -43,7 +43,9 @@ type Fetch struct {
 	// Arriving is set while a batch of shared facts is on its way, from any member. On a slow link one may
 	// take longer than [Patience].
 	Arriving bool
-	// Sender is that member, and Bytes the size of all facts that have arrived during fetches.
+	// Advanced is when a slow frame of such a batch, or of a batch of members, last made progress.
+	Advanced member.Time
+	// Sender is the member that sends the facts, and Bytes the size of all facts that have arrived during fetches.
 	Sender member.NodeID
 	Bytes  int
 	// Refuses is set if the node's store has refused a write of another node, as when it is full. Otherwise what is
@@ -61,7 +63,8 @@ type fetcher struct {
 	soon      time.Duration // the same after a member has declined
 	progress  uint64        // as last seen
 	moved     member.Time   // when there was progress last, or the first member was asked
-	fruitless int           // fetches that were answered since then
+	advanced  member.Time   // see Fetch.Advanced
+	fruitless int           // fetches that were answered since moved
 }
 
 // step returns the member to ask now, if any, and whether the fetch is complete. A fetch counts only
@@ -73,6 +76,7 @@ func (f *fetcher) step(now member.Time, state Fetch, candidates []Member) (ask m
 	case state.Progress != f.progress:
 		f.progress, f.moved, f.fruitless = state.Progress, now, 0
 	}
+	f.advanced = state.Advanced
 	if _, isCandidate := find(candidates, f.source); isCandidate && !state.Held { // until it is sent, a better source may appear
 		f.asked = max(f.asked, state.Sent)
 		since := f.asked
@@ -102,7 +106,7 @@ func (f *fetcher) overdue() member.Time { return max(f.asked, f.moved).Add(f.pau
 
 // stalled reports whether nothing has arrived for too long.
 func (f *fetcher) stalled(now member.Time) bool {
-	return !f.source.IsZero() && now.Sub(f.moved) >= Patience
+	return !f.source.IsZero() && now.Sub(max(f.moved, f.advanced)) >= Patience
 }
 
 // reason returns why a node that fetches its first data is not ready.
@@ -115,7 +119,7 @@ func (f *fetcher) reason(now member.Time) Error {
 
 // isFull reports whether the node has all that its store can hold.
 func (f *fetcher) isFull(now member.Time, state Fetch) bool {
-	return f.stalled(now) && f.fruitless >= fruitlessMax && !state.Arriving
+	return now.Sub(f.moved) >= Patience && f.fruitless >= fruitlessMax && !state.Arriving
 }
 
 // leavesSlowNeighbor turns to the contact in another zone if the facts come slowly from the node's own, and reports whether it does.
@@ -137,6 +141,6 @@ func (f *fetcher) deadlines() []member.Time {
 	}
 	return []member.Time{
 		f.asked.Add(f.pause), f.moved.Add(f.pause), f.asked.Add(Patience), f.moved.Add(Patience),
-		f.overdue(), f.asked.Add(f.soon), f.began.Add(trialTime), f.moved.Add(retryMax),
+		f.overdue(), f.asked.Add(f.soon), f.began.Add(trialTime), f.moved.Add(retryMax), max(f.moved, f.advanced).Add(Patience),
 	}
 }

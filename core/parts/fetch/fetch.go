@@ -93,6 +93,7 @@ type fetch struct {
 	isNews   bool   // the member has declined since the last look
 	known    uint64 // hash of all that was known at the last look
 	progress uint64
+	advanced member.Time // see [catchup.Fetch]
 }
 
 // stage says what a fetch waits for.
@@ -307,6 +308,15 @@ func (f *Fetcher) OnVector(from effect.Peer, v *wire.Vector, body []byte) (handl
 	return f.askedFacts || f.facts.Holding() // the writes are on their way, and would come twice
 }
 
+// OnProgress notes that a slow frame has advanced on the stream to a peer, which counts if that peer is sending a batch.
+func (f *Fetcher) OnProgress(now member.Time, id member.NodeID) {
+	sendsMembers, _, _ := f.incoming.Source(now)
+	sendsFacts, _ := f.facts.Coming(now)
+	if id == sendsMembers || id == sendsFacts {
+		f.advanced = now
+	}
+}
+
 // Status returns the state of the last fetch, which it completes if all has arrived.
 func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 	if known := f.knowledge(); f.arrived && known != f.known {
@@ -335,7 +345,7 @@ func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 	sender, coming := f.facts.Coming(now)
 	return catchup.Fetch{
 		Answered: isAnswered, Complete: f.stage == complete, Partial: len(f.missing) > 0,
-		Held: f.stage == wanted, Receiving: f.incoming.Busy(now),
+		Held: f.stage == wanted, Receiving: f.incoming.Busy(now), Advanced: f.advanced,
 		Declined: f.declined && f.stage == awaitsEntries, Sent: f.began, Delay: f.delay, Sender: sender, Bytes: f.bytes,
 		Progress: f.progress, Arriving: coming > 0, Refuses: f.facts.HasRefused(),
 	}

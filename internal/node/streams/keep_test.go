@@ -128,6 +128,23 @@ func TestAFrameMayTakeMinutes(t *testing.T) {
 	})
 }
 
+func TestOnlyProbesOvertakeASlowFrame(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := hosts(t, 2)
+		h[0].perKB.Store(int64(100 * time.Millisecond))
+		h[0].send(1, data(200_000), 5*time.Second)
+		h[1].pool.SendFresh(identity(0).ID(), addrOf(0), wire.Append(nil, &wire.Ping{}), nil)
+		<-h[0].frames
+		h[0].send(1, wire.Append(nil, &wire.Flow{Stage: wire.FlowSent}), 0)
+		h[0].send(1, wire.Append(nil, &wire.Ack{}), 0)
+		for _, want := range []wire.Type{wire.TypeAck, wire.TypeRelay, wire.TypeFlow} {
+			if got, _, _, _ := wire.Next((<-h[1].frames).Payload); got != want {
+				t.Errorf("%v has arrived in place of %v", got, want)
+			}
+		}
+	})
+}
+
 func TestAFrameWithoutProgressEndsItsStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := hosts(t, 2)

@@ -3,6 +3,8 @@ package streams
 import (
 	"net"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // On a narrow link one frame may take minutes. Only its receiver can tell that from a stream that hangs, since the
@@ -58,6 +60,25 @@ func (l *link) onProgress(reply signal) {
 	l.tell(reply)
 	l.pool.mu.Unlock()
 	l.pool.cfg.Progress(l.peer, l.addr)
+}
+
+// slowLink returns the link on which a slow frame advances, if a payload must stay behind that frame; otherwise nil. Late
+// probes open further links. The end of a batch would overtake the batch on these, and the peer would ask for it again.
+// The caller holds mu.
+func (s *Pool) slowLink(to destination, payload []byte) *link {
+	open := s.peers[to.to]
+	if len(open) < 2 || to.fresh {
+		return nil
+	}
+	if t, _, _, _ := wire.Next(payload); t == wire.TypePing || t == wire.TypeAck || t == wire.TypeDetour {
+		return nil
+	}
+	for _, l := range open {
+		if time.Since(l.progressed) < stallMax {
+			return l
+		}
+	}
+	return nil
 }
 
 // onFrameEnd notes that a whole frame has arrived. If it answers a join, the usual idle time applies again.

@@ -189,7 +189,10 @@ func (s *Pool) send(to destination, payload, tail []byte) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l := s.linkTo(to)
+	l := s.slowLink(to, payload)
+	if l == nil {
+		l = s.linkTo(to)
+	}
 	switch {
 	case l == nil:
 		s.cfg.Drops.Add(drops.StreamLimit)
