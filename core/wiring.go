@@ -213,6 +213,10 @@ func (n forWrites) OnPublished(now Time, number, upTo uint64) {
 	n.m.copies.OnPublished(now)
 }
 
+func (n forWrites) OnOvertaken(first, last uint64) {
+	n.m.confirm.OnOvertaken(first, last)
+}
+
 func (n forWrites) OnEpoch(now Time) {
 	n.m.confirm.Reset(now)
 	n.m.copies.Reset()

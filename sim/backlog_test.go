@@ -74,6 +74,58 @@ func TestAWriteBehindABacklogWaitsForItsTurn(t *testing.T) {
 	}
 }
 
+// The limits are the times without a window, and a round trip for the packet train.
+func TestABurstOnAWideLinkDoesNotWaitForTheWindow(t *testing.T) {
+	const ms = time.Millisecond
+	for _, test := range []struct {
+		before, after, within time.Duration
+	}{{5 * ms, 5 * ms, 90 * ms}, {40 * ms, 40 * ms, 700 * ms}, {ms, 40 * ms, 700 * ms}} {
+		c := newCluster(t, Options{Nodes: 8, Seed: 1, Network: Network{Latency: test.before}})
+		c.StartAll(0)
+		c.Run(20 * time.Second)
+		c.SetNetwork(Network{Latency: test.after})
+		c.Run(time.Minute)
+		until(t, c, test.within, fmt.Sprint("the burst has arrived: ", test), showKey(c, span(0, 8), putMany(t, c, 0, 200, 1000)))
+	}
+}
+
+func TestABacklogOnALongNarrowLinkDelaysNoOtherWriter(t *testing.T) {
+	c := newCluster(t, Options{Nodes: 6, Seed: 1, Network: Network{Latency: 20 * time.Millisecond}})
+	c.ShareLink(span(0, 6), Link{Bandwidth: 250_000, Queue: 4 * time.Second})
+	c.StartAll(0)
+	c.Run(30 * time.Second)
+	putMany(t, c, 5, 1000, 1000)
+	for i := range 10 {
+		c.Run(time.Second)
+		putAndConfirm(c, 0, fmt.Sprint("k", i), "1")
+		until(t, c, time.Second, "all show the write", showKey(c, span(0, 6), fmt.Sprint("k", i)))
+	}
+}
+
+func TestSmallWritesOvertakeALongBacklog(t *testing.T) {
+	c, all := behindOneLink(t, 1)
+	began, last := c.Now(), putMany(t, c, 5, 1000, 1000)
+	within := 4 * time.Second // members let the first one wait for the backlog
+	for i := range 8 {
+		c.Run(time.Second / 2)
+		key := fmt.Sprint("k", i)
+		if took, lacking := confirmed(t, c, 5, key, "1"); took > time.Second || len(lacking) != 5 {
+			t.Fatalf("write %d is answered after %v, and warns of %v", i, took, lacking)
+		}
+		until(t, c, within, "all show "+key, showKey(c, all, key))
+		within = time.Second / 2
+		if f := c.Machine(0).Freshness(); f.Age(member.Time(c.Clock(0))+1) == 0 {
+			t.Fatalf("n0 shows %s out of order, and is not stale", key)
+		}
+		if took, lacking := confirmed(t, c, 1, key, "2"); took > time.Second || lacking != nil {
+			t.Fatalf("write %d of another member takes %v, and %v lack it", i, took, lacking)
+		}
+	}
+	until(t, c, began+32*time.Second-c.Now(), "the backlog has arrived", showKey(c, all, last))
+	c.Run(3 * time.Second)
+	requireCurrent(t, c, all)
+}
+
 func TestARevocationOvertakesABacklog(t *testing.T) {
 	c, all := behindOneLink(t, 1)
 	putMany(t, c, 5, 2000, 500)

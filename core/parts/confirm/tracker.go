@@ -69,6 +69,9 @@ func (t *Tracker) OnPublished(now member.Time, number, upTo uint64) {
 	t.coverage.noteBroadcast(number, upTo)
 }
 
+// OnOvertaken notes that some writes were sent ahead of a long backlog.
+func (t *Tracker) OnOvertaken(first, last uint64) { t.waits.onOvertaken(first, last) }
+
 // OnBroadcastEvent takes a receipt, a query or an answer from [Config.Broadcasts]. Receipts and answers must be
 // of the present epoch.
 func (t *Tracker) OnBroadcastEvent(now member.Time, e *effect.Event) {

@@ -48,6 +48,7 @@ type confirmations struct {
 	warned  member.Time // when a wait last ended without some member
 	// lostWrites runs while a wait may be for writes of an epoch that has ended, which nobody follows.
 	lostWrites effect.Timer
+	overtaken  uint64 // the last write that was sent ahead of a backlog
 }
 
 const (
@@ -78,6 +79,10 @@ func (cs *confirmations) add(now member.Time, w *Wait) {
 		w.end(cs.lacking(away))
 		return
 	}
+	if w.upTo == cs.overtaken && cs.isHeld(w) {
+		w.end(cs.lacking(w.upTo))
+		return
+	}
 	until := now.Add(bound(cs.control.Overall().Mean, c.bytesUnderWay()))
 	if n := len(cs.waiting); n > 0 {
 		until = max(until, cs.waiting[n-1].timeout.Deadline())
@@ -100,6 +105,18 @@ func (cs *confirmations) onSent(now member.Time, upTo uint64) {
 		}
 	}
 	c.changes++
+}
+
+// onOvertaken ends the waits for writes that were sent ahead of a long backlog. The members are lacking, since they have yet to
+// get the earlier writes.
+func (cs *confirmations) onOvertaken(first, last uint64) {
+	cs.overtaken = last
+	cs.waiting = slices.DeleteFunc(cs.waiting, func(w *Wait) bool {
+		if w.upTo >= first && cs.isHeld(w) {
+			w.end(cs.lacking(w.upTo))
+		}
+		return w.Done
+	})
 }
 
 // isHeld reports whether a write of a wait has yet to get room in the network. That is no fault of any member.
@@ -301,6 +318,7 @@ func (cs *confirmations) reset(now member.Time) {
 		w.end(cs.lacking(w.upTo))
 	}
 	cs.waiting = nil
+	cs.overtaken = 0
 	if _, all := cs.shown(0); all < cs.coverage.lastWrite() {
 		cs.lostWrites.Start(now, confirmWait)
 	}

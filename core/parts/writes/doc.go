@@ -9,6 +9,8 @@
 //   - batch.go: writes that share a broadcast, and the pace of those;
 //   - shared.go, metadata.go: when a write of either kind joins a batch, and when that is published;
 //   - backlog.go, window.go: the writes of shared facts that wait, and how many bytes of them may be unconfirmed;
+//   - headroom.go: the test for a wide link, on which the window does not bind;
+//   - bypass.go: the small writes that overtake a long backlog;
 //   - mintrip.go, stall.go: the tests for a delay that a smaller window would not shorten.
 //
 // Receipts tell the writer of a shared fact how many members have it; package confirm keeps track of that.

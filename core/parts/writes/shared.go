@@ -8,21 +8,24 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // shared is the way of this node's KV writes into the network. They wait in the backlog until the window admits them.
 type shared struct {
 	backlog backlog
 	window  window
-	batch   batch // has content only while it is being published
-	blocked bool  // the window had no room, and no receipt has come since
-	late    bool  // the broadcast machine had none
+	batch   batch        // has content only while it is being published
+	blocked bool         // the window had no room, and no receipt has come since
+	late    bool         // the broadcast machine had none
+	foreign effect.Timer // runs while the batches of other writers may cause a queue
 
 	// review runs from when the window is first full until the backlog is empty. reviewed is the last write that there was
 	// at its last start.
 	review   effect.Timer
 	reviewed uint64
 	stall    stall
+	bypass   bypass
 }
 
 const (
@@ -38,6 +41,9 @@ func (w *Broadcaster) AddShared(now member.Time, e *facts.Entry) bool {
 		w.shared.window.flights = w.shared.window.flights[:0] // all members have them, and only receipts were lost
 	}
 	w.shared.backlog.add(e)
+	if w.Backlogged() {
+		w.shared.bypass.onWrite(now, e)
+	}
 	w.node.OnWrite(now, e.Dot().Seq, sizeOf(e))
 	return true
 }
@@ -69,6 +75,7 @@ func (s *shared) onReceipt(now member.Time, e *effect.Event) {
 		s.stall.progress = now
 		s.stall.prompt = 0
 	}
+	s.window.headroom.onReceipt(now, e)
 	s.stall.onReceipt(now, e, &s.window.trip)
 	s.blocked = false
 }
@@ -90,9 +97,12 @@ func (w *Broadcaster) publishShared(now member.Time) {
 	switch {
 	case len(s.backlog.entries) == 0:
 		s.review.Stop()
+		s.bypass = bypass{}
+		s.window.headroom.tested = false
 	case !w.Backlogged():
 		if s.blocked || s.late {
 			s.stall, s.reviewed = stall{progress: now}, 0
+			s.bypass = bypass{began: now, lastWrite: now, inBurst: true}
 			s.review.Start(now, reviewEvery)
 		}
 	case s.stall.isProven(now):
@@ -102,15 +112,65 @@ func (w *Broadcaster) publishShared(now member.Time) {
 		w.reviewBacklog(now)
 	case now >= s.stall.probeDue(&s.window):
 		s.stall.sent = now
-		s.stall.probe, _, _ = w.broadcasts.PublishContent(now, s.batch.begun(0), 0) // without room, the next probe will do
+		s.stall.probe = w.publishProbe(now, 0)
+	case now >= s.window.headroom.probeDue():
+		s.window.headroom.onSent(now, w.publishProbe(now, 0))
+	case s.bypass.isDue():
+		w.publishAhead(now)
 	}
+}
+
+// publishProbe publishes a batch without writes, and returns its number; 0 if there is no room.
+func (w *Broadcaster) publishProbe(now member.Time, padding int) uint64 {
+	content := w.shared.batch.begun(padding)
+	if padding > 0 {
+		content = wire.Append(content, &wire.Padding{Filler: make([]byte, padding)})
+	}
+	number, _, _ := w.broadcasts.PublishContent(now, content, padding) // the next probe will do
+	return number
+}
+
+// publishTrain tests the link if that is due, and a burst does not fit into the window; see type headroom.
+func (w *Broadcaster) publishTrain(now member.Time) {
+	backlog, window := &w.shared.backlog, &w.shared.window
+	isBurst := backlog.bytes > burstMax && len(backlog.entries)+len(window.flights) > 1
+	if !isBurst || window.load()+backlog.bytes <= window.size(now) {
+		return
+	}
+	if !window.headroom.wantsTrain(now, window.trip.value) {
+		return
+	}
+	atRest := !window.valid.Running(now) && !w.shared.foreign.Running(now)
+	window.headroom.beginTrain(now, window.trip.value, w.control.Overall(), atRest)
+	var last uint64
+	for range trainLength {
+		last = w.publishProbe(now, trainPadding)
+	}
+	window.headroom.onSent(now, last)
+}
+
+// publishAhead publishes the writes that may overtake the backlog. Without room, they keep their turn.
+func (w *Broadcaster) publishAhead(now member.Time) {
+	tail := w.shared.bypass.take()
+	if _, _, err := w.broadcasts.PublishContent(now, w.shared.encode(tail.entries, tail.bytes), tail.bytes); err == nil {
+		w.node.OnOvertaken(tail.entries[0].Dot().Seq, tail.entries[len(tail.entries)-1].Dot().Seq)
+	}
+}
+
+// encode returns the content of a broadcast with some writes.
+func (s *shared) encode(entries []*facts.Entry, bytes int) []byte {
+	content := s.batch.begun(bytes)
+	for _, e := range entries {
+		content = e.AppendWrite(content)
+	}
+	return content
 }
 
 // nextBatch returns the writes of the next batch, and whether the window admits them. A probe has none.
 func (w *Broadcaster) nextBatch(now member.Time) (entries []*facts.Entry, bytes int, admitted bool) {
 	backlog, window := &w.shared.backlog, &w.shared.window
 	switch {
-	case w.Backlogged() && !window.open && window.trip.drain.Due(now):
+	case w.Backlogged() && !window.isWide(now) && window.trip.drain.Due(now):
 		return nil, 0, len(window.flights) == 0
 	case window.takesWhole(now, backlog.bytes):
 		return backlog.entries, backlog.bytes, true
@@ -122,15 +182,13 @@ func (w *Broadcaster) nextBatch(now member.Time) (entries []*facts.Entry, bytes 
 // publishBatch publishes the next batch, or sets blocked or late.
 func (w *Broadcaster) publishBatch(now member.Time) {
 	s := &w.shared
+	w.publishTrain(now)
 	entries, bytes, admitted := w.nextBatch(now)
 	s.blocked = !admitted
 	if s.blocked {
 		return
 	}
-	s.batch.content = s.batch.begun(bytes)
-	for _, e := range entries {
-		s.batch.content = e.AppendWrite(s.batch.content)
-	}
+	s.batch.content = s.encode(entries, bytes)
 	number, ok := s.batch.publish(now, w.broadcasts, w.pause())
 	s.batch.content, s.late = nil, !ok
 	if !ok {
@@ -140,6 +198,7 @@ func (w *Broadcaster) publishBatch(now member.Time) {
 	if bytes > 0 {
 		w.node.OnPublished(now, number, entries[len(entries)-1].Dot().Seq)
 		s.backlog.remove(len(entries), bytes)
+		s.bypass.sent += int64(bytes)
 	}
 }
 
@@ -149,6 +208,9 @@ func (w *Broadcaster) reviewBacklog(now member.Time) {
 	entries := s.backlog.entries
 	lasts := entries[0].Dot().Seq <= s.reviewed
 	w.overtake(now)
+	if !s.window.isWide(now) {
+		s.bypass.review(now, s.backlog.bytes)
+	}
 	s.reviewed = entries[len(entries)-1].Dot().Seq
 	s.review.Start(now, reviewEvery)
 	if lasts && s.backlog.bytes > writesBytes {
@@ -189,7 +251,10 @@ func (w *Broadcaster) sharedDue() member.Time {
 	if !w.Backlogged() {
 		return w.batchDue()
 	}
-	return min(w.batchDue(), s.window.deadline(), s.review.Deadline(), s.stall.probeDue(&s.window))
+	if s.bypass.isDue() {
+		return 0
+	}
+	return min(w.batchDue(), s.window.deadline(), s.review.Deadline(), s.stall.probeDue(&s.window), s.window.headroom.probeDue())
 }
 
 // batchDue returns when to publish the next batch: at once if it is full, or has had to wait for the window. The pace

@@ -16,9 +16,10 @@ type window struct {
 	bytes   int          // its size while valid runs; otherwise that is windowFirst
 	valid   effect.Timer // a size that is not used says nothing about the network (RFC 7661)
 
-	open bool // it has no limit
-	trip minTrip
-	wall func(member.Time) int64
+	open     bool // it has no limit
+	trip     minTrip
+	headroom headroom
+	wall     func(member.Time) int64
 }
 
 // flight is a batch that is not confirmed yet.
@@ -62,19 +63,22 @@ func (w *window) size(now member.Time) int {
 		return writesBytes
 	}
 	if w.valid.Running(now) {
-		return w.bytes
+		return max(w.bytes, w.headroom.size(now))
 	}
-	return w.first()
+	return max(w.first(), w.headroom.size(now))
 }
+
+// isWide reports whether the link has room to spare, so that a late batch is no reason to send less.
+func (w *window) isWide(now member.Time) bool { return w.open || w.headroom.size(now) > 0 }
 
 func (w *window) first() int {
 	return windowFirst + int(min(w.trip.value, time.Second)*rateFirst/time.Second)
 }
 
 // target returns how long a batch may take.
-func (w *window) target() time.Duration {
-	return targetQueue + targetTrips*w.trip.value
-}
+func (w *window) target() time.Duration { return targetOf(w.trip.value) }
+
+func targetOf(trip time.Duration) time.Duration { return targetQueue + targetTrips*trip }
 
 // batchSize returns how large a batch may be. With two under way, the network is not idle while one is confirmed.
 func (w *window) batchSize(now member.Time) int {
@@ -91,7 +95,7 @@ func (w *window) admits(now member.Time, bytes int) bool {
 		return true
 	}
 	size, oldest := w.size(now), &w.flights[0]
-	if now.Sub(oldest.sent) > w.target() && !oldest.arrived {
+	if now.Sub(oldest.sent) > w.target() && !oldest.arrived && !w.isWide(now) {
 		size = windowMin
 	}
 	return w.load()+bytes <= max(size, oldest.bytes+size/2)

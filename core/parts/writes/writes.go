@@ -20,6 +20,8 @@ type Node interface {
 	OnWrite(now member.Time, seq uint64, bytes int)
 	// OnPublished notes the number of the broadcast that carries the waiting writes up to one; 0 if anti-entropy will.
 	OnPublished(now member.Time, number, upTo uint64)
+	// OnOvertaken notes that some writes were sent ahead of the backlog, in which they also keep their place.
+	OnOvertaken(first, last uint64)
 	// OnEvent takes a query of another member, or a receipt or an answer for the present epoch of this node.
 	OnEvent(now member.Time, e *effect.Event)
 	// OnEpoch notes that the writes of this node are numbered anew.
@@ -164,6 +166,9 @@ func (w *Broadcaster) OnMember(now member.Time, e *effect.Event) {
 // take applies the writes of a broadcast. It reports whether readers on this node now find all of
 // them, which the receipt then says. Other members get them from the broadcast itself.
 func (w *Broadcaster) take(now member.Time, e *effect.Event) bool {
+	if len(e.Value) >= windowMin/2 {
+		w.shared.foreign.Start(now, reviewEvery)
+	}
 	found := true
 	for batch := e.Value; len(batch) > 0; {
 		t, body, rest, err := wire.Next(batch)

@@ -1,0 +1,112 @@
+package writes
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/congestion"
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// headroom keeps the window from binding on a wide link. The time of a batch says little about the link, since it includes
+// handshakes, TCP's slow start and several hops. So a burst begins with a packet train: a few full datagrams, of which the last
+// one is late by the time that the link needs for them. If that is short, the window opens at once. Probes then
+// open it further, until one of them meets a queue.
+type headroom struct {
+	bytes    int           // the least size of the window while valid runs; 0: the link may be narrow
+	valid    effect.Timer  // from the last train, or the last probe that met no queue
+	trip     time.Duration // the round trip that was expected of the train
+	shortest time.Duration // the shortest one that was known; less than trip if the route seems to have grown
+	jitter   time.Duration
+	tested   bool // the present backlog has had its train
+
+	test uint64 // number of the broadcast that is the last probe, or ends the train; 0 once it is answered
+	sent member.Time
+}
+
+const (
+	// trainLength is the datagrams of a train. Each has trainPadding bytes, so they take 12 ms at 2 Mbit/s.
+	trainLength  = 3
+	trainPadding = 900
+	// trainCopies is how many copies of a batch are taken to share the link. The first member to answer has waited for only one.
+	trainCopies = 4
+	// trainRateMax bounds what a train proves, in bytes for each second of round trip. A token bucket lets a train pass at once.
+	trainRateMax = 256 << 20
+	// noiseMax is the longest delay that jitter is taken to hide.
+	noiseMax = 2 * time.Millisecond
+	// probeTrips is the pause between two probes. A batch is on the wire by then, also if it needed a new connection.
+	probeTrips = 4
+)
+
+// size returns the least size of the window; 0 unless the link is wide.
+func (h *headroom) size(now member.Time) int {
+	if !h.valid.Running(now) {
+		return 0
+	}
+	return h.bytes
+}
+
+// wantsTrain reports whether a train is due: once for a backlog, and again if a drain has found a longer route.
+func (h *headroom) wantsTrain(now member.Time, shortest time.Duration) bool {
+	isKnown := h.tested || h.valid.Running(now)
+	return !isKnown || shortest > h.trip+probeSlack
+}
+
+// beginTrain forgets the last train. onSent must follow. The recent round trip counts in place of the shortest one if it is
+// steady, and was measured at rest.
+func (h *headroom) beginTrain(now member.Time, shortest time.Duration, recent *congestion.RoundTrip, atRest bool) {
+	*h = headroom{trip: shortest, shortest: shortest, jitter: recent.Deviation, tested: true}
+	if atRest && recent.Deviation < recent.Mean/16 {
+		h.trip = max(shortest, recent.Mean)
+	}
+	h.valid.Start(now, windowValid)
+}
+
+// probeDue returns when to send the next probe.
+func (h *headroom) probeDue() member.Time {
+	switch {
+	case h.bytes == 0:
+		return member.Never
+	case h.test != 0 || h.bytes == writesBytes:
+		return h.sent.Add(probeTrips*h.trip + targetQueue)
+	}
+	return h.sent.Add(probeTrips*h.trip + time.Millisecond)
+}
+
+// onSent notes a probe, or the end of a train.
+func (h *headroom) onSent(now member.Time, broadcast uint64) {
+	if h.test != 0 { // no member has answered the last one
+		h.bytes = 0
+		broadcast = 0
+	}
+	h.test, h.sent = broadcast, now
+}
+
+// onReceipt takes the first answer to a train or a probe.
+func (h *headroom) onReceipt(now member.Time, e *effect.Event) {
+	if e.Seq != h.test || e.Count < 2 {
+		return
+	}
+	h.test = 0
+	late := now.Sub(h.sent) - h.trip
+	switch {
+	case h.bytes == 0:
+		h.onTrain(late)
+	case late <= h.trip/4+noiseMax:
+		h.bytes = min(growthMax*h.bytes, writesBytes)
+		h.valid.Start(now, windowValid)
+	case late > h.trip+targetQueue/2:
+		h.bytes = 0
+	}
+}
+
+func (h *headroom) onTrain(late time.Duration) {
+	if late < 0 { // a very early answer shows that the longer round trip was a queue after all
+		late = min(-late-2*h.jitter, late+h.trip-h.shortest)
+	}
+	late = max(late, min(h.jitter/4, noiseMax), time.Microsecond)
+	fits := trainLength * trainPadding * int64(targetOf(h.trip)) / int64(trainCopies*late)
+	if fits >= batchMax {
+		h.bytes = int(min(fits, int64(min(h.trip, time.Second)*trainRateMax/time.Second), writesBytes))
+	}
+}
