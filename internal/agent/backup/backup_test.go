@@ -419,3 +419,19 @@ func TestARestoreTreatsATokenWithARevokedSecretAsRevoked(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoreReplacesWhatACutOffMemberHasWritten(t *testing.T) {
+	c := cluster{sim.New(t, sim.Options{Nodes: 3, Seed: 1}), t}
+	text, want := c.fill(), c.state()
+	c.Cut([]int{0, 1}, []int{2})
+	c.must(c.facts(2).Put(t.Context(), "empty", "written meanwhile"))
+	c.Advance(time.Minute)
+	if r := c.restore(text, false); r.Changed+r.Created+r.Deleted > 0 {
+		t.Errorf("the report counts changes: %+v", r)
+	}
+	c.Heal()
+	c.Advance(time.Minute)
+	if got := c.state(); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

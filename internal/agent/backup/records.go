@@ -34,6 +34,9 @@ func Restore(ctx context.Context, node records.Node, b *api.Backup, o Options, n
 	}
 	facts := node.Facts("")
 	plan := NewPlan(facts.Snapshot(), b.Entries, now(), func(string) bool { return o.KeepOthers }, o.Step)
+	if len(records.FreshnessOf(node).Missing) > 0 { // those may have written other values meanwhile
+		plan.adds = append(plan.adds, plan.equal...)
+	}
 	report := plan.Report
 	report.Time = b.Time
 	if err := apply(plan, facts); err != nil {

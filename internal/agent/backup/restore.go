@@ -25,6 +25,7 @@ const (
 type Plan struct {
 	Report  api.RestoreReport
 	adds    []*api.BackupEntry
+	equal   []*api.BackupEntry // the plain values that the node has already
 	deletes []view.Entry
 	step    func()
 }
@@ -71,6 +72,9 @@ func NewPlan(s view.FactSnapshot, entries []api.BackupEntry, now time.Time, stay
 		state.wanted, filled[c.slot] = true, e.Type == "value" || e.Type == "counter"
 		if same := unmatched[c]; len(same) > 0 && present[same[0]].Expires.Sub(e.Expires).Abs() < expiryDrift {
 			matched[same[0]], unmatched[c] = true, same[1:]
+			if e.Type == "value" {
+				p.equal = append(p.equal, e)
+			}
 		} else {
 			p.adds, state.differs = append(p.adds, e), true
 		}
