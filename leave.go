@@ -25,8 +25,9 @@ type LeaveReport struct {
 // second call waits for the confirmations that are missing.
 //
 // Other members reject shared facts from a member that has left. So Leave first waits until all
-// live members have the last writes of this node: for a second at most, and for no more than
-// half of the time that the context leaves. Before that it waits in the same way, for up to 2.5 s, until
+// live members have the last writes of this node: for a second, or up to 2.5 s for a backlog, and for no more than
+// half of the time that the context leaves. It logs a warning if no member has confirmed them by then.
+// Before that it waits in the same way, for up to 2.5 s, until
 // others have taken over its broadcasts.
 func (n *Node) Leave(ctx context.Context) (LeaveReport, error) {
 	asked, acked, err := n.driver.Leave(ctx)

@@ -343,6 +343,9 @@ func (m *Machine) Coming(now Time) (from member.NodeID, writes uint64) { return 
 // not count older writes that a member lacks because it has just joined or returned.
 func (m *Machine) Spreading() int { return m.confirm.Spreading() }
 
+// SharedBacklogged reports whether writes of this node wait for room in the network.
+func (m *Machine) SharedBacklogged() bool { return m.writes.Backlogged() }
+
 // InStep returns how long ago a member last knew the same writes of shared facts as this node. It
 // returns 0 if there are no shared facts or no other live members.
 func (m *Machine) InStep(now Time) time.Duration {

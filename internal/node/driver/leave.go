@@ -69,9 +69,29 @@ func (d *Driver) spreadMessages(ctx context.Context) {
 // but leaves time for the goodbye. The context has a deadline.
 func (d *Driver) spreadWrites(ctx context.Context) {
 	deadline, _ := ctx.Deadline()
-	ctx, cancel := context.WithTimeout(ctx, min(leaveGrace, time.Until(deadline)/2))
-	defer cancel()
-	_ = d.awaitSpread(ctx) // after an error the last writes may be lost
+	patience := time.Until(deadline) / 2
+	var backlogged bool
+	if d.Do(ctx, func(l *Loop) { backlogged = l.Machine.SharedBacklogged() }) != nil {
+		return
+	}
+	err := d.awaitSpread(ctx, min(leaveGrace, patience))
+	if err != nil && backlogged && d.holdsOnlyCopy(ctx) { // this makes up for the time that the window has cost
+		err = d.awaitSpread(ctx, patience-leaveGrace)
+	}
+	if err != nil && d.holdsOnlyCopy(ctx) {
+		d.Read(func(l *Loop) { l.log.Warn("leaving while no other member has confirmed the last KV writes") })
+	}
+}
+
+// holdsOnlyCopy reports whether no other member is known to have the last write of this node.
+func (d *Driver) holdsOnlyCopy(ctx context.Context) bool {
+	var copies int
+	err := d.Do(ctx, func(l *Loop) {
+		last := l.Machine.SharedDot()
+		last.Seq--
+		copies = l.Machine.Covered(last)
+	})
+	return err == nil && copies == 1
 }
 
 // wait waits for the first confirmation as long as the context lasts, and then a little for the

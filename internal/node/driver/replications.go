@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/copies"
@@ -44,7 +45,9 @@ func (l *Loop) beginSave() {
 }
 
 // awaitSpread waits until all live members have all writes of this node, or until it has begun to leave.
-func (d *Driver) awaitSpread(ctx context.Context) error {
+func (d *Driver) awaitSpread(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	spread := make(chan struct{})
 	if err := d.Do(ctx, func(l *Loop) { l.spreading.add(spread) }); err != nil {
 		return err
