@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/rumor"
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // finish ends a step. It tells each part what the others have found out, adds the new rumors to
@@ -67,9 +68,17 @@ func (m *Machine) finishWrites(now Time) {
 	m.writes.Send(now, &m.out)
 }
 
-// keepEpoch begins a new epoch of this node if its shared facts need one, and tells them the
+// rollbackEpochs is among how many epochs a node chooses after a rollback. It is prime, since a clock may be coarse.
+const rollbackEpochs = 1021
+
+// keepEpoch begins a new epoch of this node if it has used numbers twice, and tells its shared facts the
 // present epoch.
 func (m *Machine) keepEpoch(now Time) {
+	if m.facts.RolledBack() || m.messages.RolledBack() || m.writes.Broadcasts().RolledBack() {
+		// A snapshot may be resumed again, with the same random numbers. Only the time keeps it from taking the same epoch.
+		epoch, _ := m.facts.Own()
+		m.swim.Outrank(now, epoch+member.Epoch(uint64(now)%rollbackEpochs))
+	}
 	if used, outdated := m.facts.Outdated(); outdated {
 		m.swim.Outrank(now, used)
 	}

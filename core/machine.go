@@ -224,6 +224,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Saved:
 		m.holder.End(now, in.Failed)
 	case *Clock:
+		m.writes.OnPause() // the monotonic clock may have stood still
 		m.clocks.Set(now, in.Wall)
 		m.swim.SetWall(now, in.Wall)
 		m.control.SetWall(now, in.Wall)

@@ -76,6 +76,9 @@ func (tr *tree) acked(now member.Time, l *link, which wire.Lane, p *piece, kind 
 	tr.links.measure(now, l, which, p)
 	tr.receipts.releasePublisher(p)
 	if p.kind == relayPiece {
+		if t := p.tally; t != nil && t.seq != 0 && t.epoch == tr.cfg.Epoch {
+			tr.onOwnAck(now, l, t.seq, kind)
+		}
 		if kind == wire.AckCounted {
 			tr.receipts.countPeer(p.tally, l.peer.ID)
 		}

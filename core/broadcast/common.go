@@ -10,12 +10,13 @@ import (
 // common is what every part of a [Machine] knows: the configuration, the time of the last call,
 // and the counters.
 type common struct {
-	cfg    Config
-	now    member.Time // as of the last call
-	stats  Stats
-	drops  [dropEnd]uint64
-	topics topics
-	zones  zones // see zoning
+	cfg      Config
+	now      member.Time // as of the last call
+	stats    Stats
+	drops    [dropEnd]uint64
+	topics   topics
+	zones    zones // see zoning
+	rollback rollback
 
 	stranger member.NodeID // origin of a message that was refused because the origin's record is missing; see [Machine.Stranger]
 

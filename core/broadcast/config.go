@@ -79,6 +79,10 @@ type Config struct {
 	// message. It may get a message that is not ordered more than once.
 	Take func(now member.Time, e *effect.Event) bool
 
+	// Acked, if set, is called with each ack for a broadcast of this node in its present epoch. fresh says that it was
+	// no duplicate there.
+	Acked func(now member.Time, from member.NodeID, seq uint64, fresh bool)
+
 	// Batched says that the publisher cannot wait, and makes fewer and larger broadcasts under congestion. They take no [turns].
 	Batched bool
 

@@ -46,7 +46,7 @@
 //	tree      the spans of IDs and their delegates, and what to do when         tree.go, push.go,
 //	          a delegate is silent                                              acks.go, zones.go,
 //	                                                                            handout.go, slow.go,
-//	                                                                            detour.go
+//	                                                                            detour.go, rollback.go
 //
 // There are two exceptions to the order. intake tells digests which broadcasts are new, and repairs
 // which are missing. And repairs tells tree when a pull shows that a delegate is silent.

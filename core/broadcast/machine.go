@@ -210,6 +210,7 @@ func (s *common) encode(c *wire.Content, topic string, payload []byte) []byte {
 func (m *Machine) SetEpoch(now member.Time, epoch member.Epoch) {
 	if epoch != m.cfg.Epoch {
 		m.cfg.Epoch, m.seq = epoch, 0
+		m.rollback = rollback{}
 		if o := m.heard.index[m.cfg.ID]; o != nil {
 			m.heard.retire(now, o) // others may still ask for its broadcasts
 		}

@@ -171,6 +171,9 @@ func (a *audit) resolve(now member.Time, peer effect.Peer, diff *sketch.Differen
 func (a *audit) sendDead(now member.Time, to effect.Peer, items iter.Seq[sketch.Item]) {
 	a.sendDots(to, wire.FateDead, func(yield func(sketch.Item) bool) {
 		for item := range items {
+			if ref, seq := writeOf(item); a.own.doubts.suspendsAudit(now, ref, seq) {
+				continue
+			}
 			if a.context.dead(writeOf(item)) && !yield(item) {
 				return
 			}
@@ -275,6 +278,7 @@ func (a *audit) onVerdict(now member.Time, from member.NodeID, e *Entry) {
 	case !a.keys.holds(e), e.Deleted(), ownLease && a.own.muted:
 	case ownLease && a.own.mayRenew(now, e.seq): // a node that had forgotten this one has ended it
 		a.writer.repeat(now, e, e.time)
+	case a.own.doubts.suspendsAudit(now, e.origin.ref, e.seq):
 	default:
 		a.readers.hold(now, from) // the key may hold another value elsewhere, which is still on its way
 		a.keys.deleteDead(e)

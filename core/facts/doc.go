@@ -12,7 +12,7 @@
 //
 // Of two writes of a key, the later one holds the key, by hybrid logical clock and then by dot.
 // Merging is commutative, associative and idempotent. A write is merged however late it comes, and
-// a known write never becomes unknown.
+// a known write never becomes unknown, unless its dot was used twice; see rollback.go.
 //
 // # Forgetting
 //
@@ -60,6 +60,7 @@
 //
 //	store.go      connects the parts, and answers what is asked of a store
 //	receive.go    passes on what peers send
+//	rollback.go   finds out that this node has used dots twice, and repeats those writes
 //	records.go    the records in which a store is saved
 //	state.go      keeps what is known over a restart
 //	changes.go    says what has changed since the last save

@@ -200,6 +200,11 @@ func (x *exchange) onVector(now member.Time, from effect.Peer, v *wire.Vector) {
 			}
 		}
 	}
+	for i := range x.own.doubts {
+		if d := &x.own.doubts[i]; v.Covered>>d.origin.ref.Slice()&1 == 1 {
+			d.onVector(now, theirs[d.origin])
+		}
+	}
 	var left member.NodeID // the node whose past epochs have writes that the peer lacks
 	for _, o := range x.context.origins {
 		if v.Covered>>o.ref.Slice()&1 == 0 {

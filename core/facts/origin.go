@@ -14,7 +14,7 @@ type origin struct {
 	epoch member.Epoch
 	ref   wire.Ref
 
-	// known are the numbers of the writes that this node has seen, and never applies again. It only grows.
+	// known are the numbers of the writes that this node has seen, and never applies again. Only a rollback shrinks it.
 	known  runs
 	hash   uint64 // of known
 	closed bool   // the epoch belongs to the past of the writer; see past.go

@@ -16,6 +16,7 @@ type own struct {
 	conflict bool         // another process of this node has written in the same epoch
 	muted    bool         // the others listen to another process until this one begins a new epoch
 	later    member.Epoch // the latest epoch of this node that others say is closed; see noteLater
+	doubts   doubts       // see rollback.go
 	// Until renewUntil, only leases up to the write renewUpTo are renewed; see mayRenew.
 	renewUpTo  uint64
 	renewUntil member.Time
@@ -41,6 +42,9 @@ func (s *Store) SetEpoch(now member.Time, epoch member.Epoch) {
 	s.own.first = wire.Start(s.cfg.Anchor, epoch)
 	s.own.seq = s.own.first
 	s.own.conflict, s.own.restored, s.own.renewUntil = false, 0, 0
+	if s.cfg.Broadcast != nil {
+		s.own.doubts = append(s.own.doubts, doubt{origin: s.own.origin, Run: wire.Run{After: s.own.seq, To: s.own.seq}})
+	}
 	s.own.noteWrites(s.own.origin, s.own.known) // from the disk
 	if former != nil {
 		s.writer.keepLeases(now, former, wrote)

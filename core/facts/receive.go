@@ -217,6 +217,9 @@ func (s *Store) onRange(now member.Time, from effect.Peer, m *wire.Range) {
 	if m.Epoch == wire.PastEpoch && m.Memory != s.context.process {
 		return // it relies on writes that an earlier process of this node had
 	}
+	if d := s.own.doubts.of(wire.RefOf(m.Origin, m.Epoch)); d != nil {
+		d.onRange(now, &s.keys, *m)
+	}
 	last := wire.Dot{Origin: m.Origin, Epoch: m.Epoch, Seq: wire.SeqMax}
 	wasClosed := s.context.has(last)
 	unrecorded := s.merger.takeRange(now, m)

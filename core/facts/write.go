@@ -116,16 +116,24 @@ func (w *writer) write(now member.Time, e *Entry) wire.Dot {
 		e.time = max(e.time, old.time+1)
 	}
 	e.state |= recent
+	w.publish(now, e)
+	return e.Dot()
+}
+
+// publish is write for an entry that has its time.
+func (w *writer) publish(now member.Time, e *Entry) {
 	w.number(now, e)
 	if w.cfg.Broadcast == nil || !w.cfg.Broadcast(now, e) {
 		w.spread(e, 0)
 	}
-	return e.Dot()
 }
 
 // number gives an entry of this node the next dot, and stores it under its key.
 func (w *writer) number(now member.Time, e *Entry) {
 	w.own.seq++
+	if d := w.own.doubts.of(w.own.ref); d != nil {
+		d.onWrite(now, w.own.seq)
+	}
 	e.origin, e.seq = w.own.origin, w.own.seq
 	w.context.learn(w.own.origin, wire.Run{After: w.own.seq - 1, To: w.own.seq})
 	w.context.changed = now

@@ -19,6 +19,9 @@ type coverage struct {
 	swim       *swim.Machine
 	control    *congestion.Control
 	backlogged func() bool
+	claimed    func(member.NodeID, uint64) // see [Config.Claimed]
+	// verified is [facts.Store.Verified]. What members say of later writes counts only once it has passed them.
+	verified uint64
 	// pending are the writes of this node that some live member may lack, oldest first. If there
 	// are too many, the oldest ones are in backlog.
 	pending []ownWrite
@@ -175,9 +178,9 @@ func (c *coverage) raiseFloor(seq uint64) {
 func (c *coverage) shownBy(id member.NodeID) uint64 {
 	a := c.peers[id]
 	if c.isLaggard(id) || a.upTo < max(a.countedFrom, a.skipped) {
-		return a.upTo
+		return min(a.upTo, c.verified)
 	}
-	return max(a.upTo, c.floor)
+	return min(max(a.upTo, c.floor), c.verified)
 }
 
 // followsFloor reports whether receipts count for a member; see shownBy.
@@ -352,6 +355,7 @@ func (c *coverage) noteDifference(now member.Time, id member.NodeID, mine, their
 // confirm notes that a member has all writes of this node up to the one with number own.
 func (c *coverage) confirm(now member.Time, id member.NodeID, own uint64) {
 	c.changes++
+	c.claimed(id, own)
 	if own == c.last && c.control.Pace(now, id) != congestion.Slow {
 		c.removeLaggard(id)
 	}
@@ -453,6 +457,9 @@ func (c *coverage) version() uint64 { return c.changes }
 // reached returns how many live members are known to have seen a write of this node in its
 // present epoch, this node included. There may be more.
 func (c *coverage) reached(seq uint64) int {
+	if seq > c.verified && seq <= c.last {
+		return 1
+	}
 	i := slices.IndexFunc(c.pending, func(w ownWrite) bool { return w.seq == seq })
 	everywhere := i < 0 && seq > c.backlog.last // all that were members then have it
 	count := 1
@@ -474,7 +481,7 @@ func (c *coverage) lastWrite() uint64 { return c.last }
 
 // reset begins a new epoch of this node, in which its writes are numbered anew.
 func (c *coverage) reset() {
-	*c = coverage{swim: c.swim, control: c.control, backlogged: c.backlogged, durations: c.durations, inStep: c.inStep, changes: c.changes}
+	*c = coverage{swim: c.swim, control: c.control, backlogged: c.backlogged, claimed: c.claimed, durations: c.durations, inStep: c.inStep, changes: c.changes}
 	c.changes++
 	for i := 1; i < c.swim.Len(); i++ {
 		if id := c.swim.IDOf(i); c.swim.IsGone(id) {

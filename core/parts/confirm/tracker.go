@@ -26,6 +26,8 @@ type Config struct {
 	Backlogged func() bool
 	// Hurry sends them without regard to that; see [Wait.Last].
 	Hurry func()
+	// Claimed notes that a member says that it has the writes up to one, which must then be verified.
+	Claimed func(id member.NodeID, upTo uint64)
 }
 
 // Tracker follows the writes of this node to its members. Writes are named by their numbers in the present epoch.
@@ -34,6 +36,7 @@ type Tracker struct {
 	inquiry  inquiry
 	waits    confirmations
 	hurry    func()
+	facts    *facts.Store
 
 	unsettled bool   // members have changed in this step
 	reviewed  uint64 // the version of coverage at the last Review
@@ -41,7 +44,7 @@ type Tracker struct {
 
 // New returns the tracker of a node that has made no write.
 func New(cfg Config) *Tracker {
-	t := &Tracker{coverage: coverage{swim: cfg.Swim, control: cfg.Control, backlogged: cfg.Backlogged}, hurry: cfg.Hurry}
+	t := &Tracker{coverage: coverage{swim: cfg.Swim, control: cfg.Control, backlogged: cfg.Backlogged, claimed: cfg.Claimed}, hurry: cfg.Hurry, facts: cfg.Facts}
 	t.inquiry = inquiry{
 		id: cfg.ID, topic: cfg.Topic, swim: cfg.Swim, facts: cfg.Facts, broadcasts: cfg.Broadcasts, control: cfg.Control,
 		coverage: &t.coverage, out: cfg.Out,
@@ -127,6 +130,10 @@ func (t *Tracker) Settle(now member.Time) {
 // Review ends a step: it answers the queries of others, and ends the waits that are over. It reports whether
 // [Tracker.Version] has changed since the last call.
 func (t *Tracker) Review(now member.Time) (changed bool) {
+	if verified := t.facts.Verified(); verified != t.coverage.verified {
+		t.coverage.verified = verified
+		t.coverage.changes++
+	}
 	t.inquiry.answer(now)
 	t.waits.look(now)
 	changed = t.Version() != t.reviewed

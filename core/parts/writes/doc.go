@@ -11,7 +11,8 @@
 //   - backlog.go, window.go: the writes of shared facts that wait, and how many bytes of them may be unconfirmed;
 //   - headroom.go: the test for a wide link, on which the window does not bind;
 //   - bypass.go: the small writes that overtake a long backlog;
-//   - mintrip.go, stall.go: the tests for a delay that a smaller window would not shorten.
+//   - mintrip.go, stall.go: the tests for a delay that a smaller window would not shorten;
+//   - verify.go: the proof that the writes were new to the members, and no repeats after a memory snapshot.
 //
 // Receipts tell the writer of a shared fact how many members have it; package confirm keeps track of that.
 package writes

@@ -76,11 +76,12 @@ func (w *Broadcaster) publishMetadata(now member.Time) {
 		}
 		b.content = wire.Append(b.content, state)
 	}
-	_, published := b.publish(now, w.broadcasts, w.pause())
+	number, published := b.publish(now, w.broadcasts, w.pause())
 	if !published {
 		b.content = writes
 		return
 	}
+	w.verifier.metadata = number
 	if delta != nil && delta.To < delta.Latest { // it is too much for a batch, so the members fetch it
 		store.Announce()
 	}
@@ -92,7 +93,7 @@ func (w *Broadcaster) takeMetaWrite(now member.Time, e *effect.Event, body []byt
 	err := w.write.Decode(body)
 	if err == nil {
 		w.write.Hops = max(e.Hops, 1) - 1
-		w.node.OnMetaWrite(now, w.origin(e), &w.write)
+		w.node.OnMetaWrite(now, w.peer(e.ID), &w.write)
 	}
 	w.write = wire.MetaWrite{} // it points into the payload
 	return err
@@ -102,14 +103,14 @@ func (w *Broadcaster) takeMetaWrite(now member.Time, e *effect.Event, body []byt
 func (w *Broadcaster) takeState(now member.Time, e *effect.Event, body []byte) error {
 	err := w.state.Decode(body)
 	if err == nil {
-		w.node.OnState(now, w.origin(e), &w.state, max(e.Hops, 1))
+		w.node.OnState(now, w.peer(e.ID), &w.state, max(e.Hops, 1))
 	}
 	w.state = wire.State{} // it points into the payload
 	return err
 }
 
-// origin returns the member that has published a broadcast.
-func (w *Broadcaster) origin(e *effect.Event) effect.Peer {
-	addr, _ := w.swim.Addr(e.ID)
-	return effect.Peer{ID: e.ID, Addr: addr}
+// peer returns a member with its address.
+func (w *Broadcaster) peer(id member.NodeID) effect.Peer {
+	addr, _ := w.swim.Addr(id)
+	return effect.Peer{ID: id, Addr: addr}
 }

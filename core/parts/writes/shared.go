@@ -197,6 +197,7 @@ func (w *Broadcaster) publishBatch(now member.Time) {
 	s.window.onSent(now, flight{broadcast: number, first: s.backlog.entries[0].Dot().Seq, bytes: bytes})
 	if bytes > 0 {
 		w.node.OnPublished(now, number, entries[len(entries)-1].Dot().Seq)
+		w.verifier.onSent(sentBatch{number, entries[0].Dot().Seq - 1, entries[len(entries)-1].Dot().Seq})
 		s.backlog.remove(len(entries), bytes)
 		s.bypass.sent += int64(bytes)
 	}

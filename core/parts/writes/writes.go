@@ -63,6 +63,7 @@ type Broadcaster struct {
 
 	shared        shared
 	metadataBatch metadataBatch
+	verifier      verifier
 	malformed     uint64 // broadcasts that could not be decoded
 
 	// Reused.
@@ -92,6 +93,7 @@ func New(now member.Time, cfg Config) *Broadcaster {
 	b.Timing.Window, b.Timing.HeardDelay = writesWindow, -1
 	b.Limits = broadcast.Limits{MessageSize: broadcastMax, WindowBytes: writesBytes, InFlightBytes: writesBytes}
 	b.Batched = true
+	b.Acked = w.onAck
 	b.PayloadMax -= markSize
 	b.Sums = func(id member.NodeID) bool { return w.swim.Supports(id, wire.FeatureReportSum) }
 	b.Superseded = func(now member.Time) bool {
@@ -120,13 +122,14 @@ func (w *Broadcaster) Arriving(now member.Time) bool { return w.broadcasts.Backl
 
 // Deadline returns when Publish or Tick has something to do.
 func (w *Broadcaster) Deadline() member.Time {
-	return min(w.broadcasts.Deadline(), w.sharedDue(), w.metadataBatch.due())
+	return min(w.broadcasts.Deadline(), w.sharedDue(), w.metadataBatch.due(), w.verifier.due.Deadline())
 }
 
 // Publish publishes the batches that are due. Tick or Flush must follow, which send them.
 func (w *Broadcaster) Publish(now member.Time) {
 	w.publishShared(now)
 	w.publishMetadata(now)
+	w.readBack(now)
 }
 
 // Tick sends what was published, and repeats what is overdue.
@@ -142,6 +145,7 @@ func (w *Broadcaster) DeliverEvents(now member.Time) {
 		e := &w.out.Events[i]
 		if e.Kind == effect.ReceiptUpdated && e.Epoch == w.epoch {
 			w.shared.onReceipt(now, e)
+			w.onReceipt(now, e)
 		}
 		if e.Kind == effect.QueryReceived || e.Epoch == w.epoch { // in another epoch, the number belongs to another broadcast
 			w.node.OnEvent(now, e)
@@ -149,6 +153,7 @@ func (w *Broadcaster) DeliverEvents(now member.Time) {
 	}
 	clear(w.out.Events)
 	w.out.Events = w.out.Events[:0]
+	w.verify(now)
 }
 
 // OnMember handles news of a member. Unlike the broadcast machine of messages, that of writes is not
@@ -156,6 +161,8 @@ func (w *Broadcaster) DeliverEvents(now member.Time) {
 // find missing writes by comparing roots.
 func (w *Broadcaster) OnMember(now member.Time, e *effect.Event) {
 	switch e.Kind {
+	case effect.Paused:
+		w.OnPause()
 	case effect.ProbeAcked:
 		w.broadcasts.OnProbe(e.ID)
 	case effect.MemberForgotten:
@@ -176,6 +183,9 @@ func (w *Broadcaster) take(now member.Time, e *effect.Event) bool {
 		switch {
 		case err != nil:
 		case e.Key == Topic && t == wire.TypeFactWrite:
+			if len(batch) == len(e.Value) { // reused dots come first
+				w.facts.SendBack(w.peer, body)
+			}
 			shown, err = w.facts.Take(now, body)
 		case e.Key == metaTopic && t == wire.TypeMetaWrite:
 			err = w.takeMetaWrite(now, e, body)
@@ -216,12 +226,14 @@ func (w *Broadcaster) Fill(to *effect.Out, payloadMax int) {
 	w.out.Sends = slices.Delete(w.out.Sends, i, i+1)
 }
 
-// SetEpoch begins a new epoch of this node, in which its writes are numbered anew.
+// SetEpoch begins a new epoch of this node, in which its writes are numbered anew. It ends each step.
 func (w *Broadcaster) SetEpoch(now member.Time, epoch member.Epoch) {
 	if epoch != w.epoch {
 		w.epoch, w.shared = epoch, shared{batch: w.shared.batch, window: window{wall: w.node.Wall}}
 		w.metadataBatch.empty()
+		w.verifier = verifier{}
 		w.node.OnEpoch(now)
 		w.broadcasts.SetEpoch(now, epoch)
 	}
+	w.facts.Rewrite(now)
 }
