@@ -9,6 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/swim"
+	"github.com/hearsay-gossip/hearsay/internal/index"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -44,9 +45,10 @@ type coverage struct {
 	// peers says what each member has. A member without an entry lacks no write, as far as is
 	// known.
 	peers   map[member.NodeID]progress
-	inStep  member.Time // when a member last knew the same writes as this node
-	short   member.Time // when a receipt last ended without a member that it had waited for
-	changes uint64      // grows whenever reached or shownBy may return something else
+	agreed  index.Table[member.Time] // when each member last knew the same writes as this node
+	inStep  member.Time              // the latest of those times
+	short   member.Time              // when a receipt last ended without a member that it had waited for
+	changes uint64                   // grows whenever reached or shownBy may return something else
 }
 
 // ownWrite is a write of this node that some member may lack.
@@ -70,8 +72,7 @@ type backlog struct {
 
 // progress is what a member has of this node's writes.
 type progress struct {
-	at   member.Time // when it last knew the same writes as this node; 0: never
-	upTo uint64      // it has all writes up to this one
+	upTo uint64 // it has all writes up to this one
 	// countedFrom: receipts include this member for writes with larger numbers. It has the special
 	// value away (a constant below) while the member is dead or has left.
 	countedFrom uint64
@@ -321,8 +322,9 @@ func (c *coverage) onReceipt(now member.Time, e *effect.Event) {
 // noteAgreement notes that a member knows the same writes as this node, and holds the same values.
 func (c *coverage) noteAgreement(now member.Time, id member.NodeID) {
 	a := c.peers[id]
-	a.at, a.difference = now, nil
+	a.difference = nil
 	c.setProgress(id, a)
+	*c.agreed.Add(id) = now
 	c.inStep = now
 }
 
@@ -334,6 +336,9 @@ func (c *coverage) setProgress(id member.NodeID, a progress) {
 	}
 	if a == (progress{}) {
 		delete(c.peers, id)
+		if len(c.peers) == 0 {
+			c.peers = nil // a map never shrinks
+		}
 		return
 	}
 	if c.peers == nil {
@@ -420,6 +425,7 @@ func (c *coverage) onMember(now member.Time, e *effect.Event) bool {
 		if e.Former != e.Claim.Epoch {
 			c.removeLaggard(e.ID)
 		}
+		c.agreed.Remove(e.ID)
 		a = progress{countedFrom: c.last, lacks: c.count, back: now}
 	case e.Kind == effect.MemberSuspected: // nobody waits for it any more
 		c.changes++
@@ -445,6 +451,7 @@ func (c *coverage) onMember(now member.Time, e *effect.Event) bool {
 // forget forgets a member that is no longer listed.
 func (c *coverage) forget(id member.NodeID) {
 	c.removeLaggard(id)
+	c.agreed.Remove(id)
 	delete(c.peers, id)
 }
 

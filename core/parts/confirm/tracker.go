@@ -186,8 +186,10 @@ func (t *Tracker) Spread() broadcast.Histogram { return t.coverage.durations }
 // Agreement returns when a member last knew the same writes as this node, and for how long both have differed
 // while neither changed. Each is 0 if that has not happened.
 func (t *Tracker) Agreement(id member.NodeID) (inStep member.Time, apart time.Duration) {
-	p := t.coverage.peers[id]
-	return p.at, p.difference.length()
+	if at := t.coverage.agreed.Find(id); at != nil {
+		inStep = *at
+	}
+	return inStep, t.coverage.peers[id].difference.length()
 }
 
 // LastAgreement returns when any member last knew the same writes as this node.
