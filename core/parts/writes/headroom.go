@@ -38,6 +38,14 @@ const (
 	probeTrips = 4
 )
 
+// trainWorth returns the backlog above which a train pays. On a LAN it saves only milliseconds, so it must be a small part of the bytes.
+func trainWorth(trip time.Duration) int {
+	if trip < publishPause {
+		return 2 * burstMax
+	}
+	return burstMax
+}
+
 // size returns the least size of the window; 0 unless the link is wide.
 func (h *headroom) size(now member.Time) int {
 	if !h.valid.Running(now) {

@@ -133,7 +133,7 @@ func (w *Broadcaster) publishProbe(now member.Time, padding int) uint64 {
 // publishTrain tests the link if that is due, and a burst does not fit into the window; see type headroom.
 func (w *Broadcaster) publishTrain(now member.Time) {
 	backlog, window := &w.shared.backlog, &w.shared.window
-	isBurst := backlog.bytes > burstMax && len(backlog.entries)+len(window.flights) > 1
+	isBurst := backlog.bytes > trainWorth(window.trip.value) && len(backlog.entries)+len(window.flights) > 1
 	if !isBurst || window.load()+backlog.bytes <= window.size(now) {
 		return
 	}
