@@ -43,7 +43,7 @@ type Fetch struct {
 	// Arriving is set while a batch of shared facts is on its way, from any member. On a slow link one may
 	// take longer than [Patience].
 	Arriving bool
-	// Advanced is when a slow frame of such a batch, or of a batch of members, last made progress.
+	// Advanced is when a slow frame of such a batch, or of a batch of members, last made progress during this fetch.
 	Advanced member.Time
 	// Sender is the member that sends the facts, and Bytes the size of all facts that have arrived during fetches.
 	Sender member.NodeID
@@ -76,7 +76,6 @@ func (f *fetcher) step(now member.Time, state Fetch, candidates []Member) (ask m
 	case state.Progress != f.progress:
 		f.progress, f.moved, f.fruitless = state.Progress, now, 0
 	}
-	f.advanced = state.Advanced
 	if _, isCandidate := find(candidates, f.source); isCandidate && !state.Held { // until it is sent, a better source may appear
 		f.asked = max(f.asked, state.Sent)
 		since := f.asked

@@ -114,6 +114,7 @@ func New(begun member.Time, id member.NodeID, past Past) *Machine {
 // Step decides. Call it when the sight may have changed, and at the [Machine.Deadline]. now must not go backwards.
 func (m *Machine) Step(now member.Time, s *Sight) Decision {
 	m.company.note(now, s.Others)
+	m.fetcher.advanced = max(m.fetcher.advanced, s.Fetch.Advanced)
 	m.pace = min(max(s.Fetch.Delay, askMin), retryMax)
 	if s.Others > 0 {
 		m.saved.Bootstrapped = false
