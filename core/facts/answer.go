@@ -24,6 +24,12 @@ type answer struct {
 // full reports whether the answer has reached its limit.
 func (a *answer) full() bool { return a.size >= a.most }
 
+// isNearLimit reports whether an answer should end after a range with a large value, since another such range would lie
+// mostly beyond the limit. If a slow peer has asked several members, each of them would send it that value.
+func (a *answer) isNearLimit(last int) bool {
+	return last > 2*wire.FrameTarget && a.size+last/2 > a.most
+}
+
 // add sends the missing writes of one origin, and counts those for which there is no room. The last
 // range of a full answer says that there is more.
 func (a *answer) add(o *origin, missing runs) {
@@ -32,6 +38,9 @@ func (a *answer) add(o *origin, missing runs) {
 		missing = p.fill(missing)
 		a.x.buffer = p.items
 		a.size += len(p.items)
+		if len(missing) > 0 && a.isNearLimit(len(p.items)) {
+			a.most = a.size
+		}
 		a.send(&p, a.full())
 	}
 	for _, r := range missing { // a closed epoch claims all numbers, so only the log says how many exist
