@@ -69,9 +69,10 @@ type Machine struct {
 	evidence  *evidence.Collector
 	clocks    *clocks.Clocks
 
-	gossip gossip
-	zones  zones
-	roster roster
+	gossip     gossip
+	zones      zones
+	roster     roster
+	electorate electorate
 
 	out    effect.Out
 	output Output
@@ -284,6 +285,8 @@ func (m *Machine) tick(now Time) {
 	m.opinions.Tick(now)
 	m.routes.Tick(now)
 	m.ledger.Tick(now)
+	m.roster.trim(now)
+	m.electorate.trim(now)
 }
 
 // Deadline returns when the machine next wants a Tick. It is in the past while messages wait to

@@ -23,6 +23,14 @@ type roster struct {
 	zones    *zones
 	version  uint64
 	live     []effect.Contact
+	idle     effect.Idle // of live
+}
+
+// trim drops the list if nobody has lately needed it.
+func (r *roster) trim(now Time) {
+	if r.idle.Expired(now) {
+		r.live = nil
+	}
 }
 
 // Version implements [broadcast.Members].
@@ -30,6 +38,7 @@ func (r *roster) Version() uint64 { return r.swim.LiveVersion() + r.zones.change
 
 // Live implements [broadcast.Members].
 func (r *roster) Live() []effect.Contact {
+	r.idle.Use()
 	if v := r.swim.LiveVersion(); v != r.version || r.live == nil {
 		r.version = v
 		r.live = r.swim.AppendLive(make([]effect.Contact, 0, r.swim.Live()))
@@ -71,14 +80,23 @@ type electorate struct {
 	hash    uint64
 	members []facts.Member
 	present []facts.Member // those of them that are not dead; the same slice if none is
+	idle    effect.Idle    // of both
+}
+
+// trim drops the lists if nobody has lately needed them.
+func (e *electorate) trim(now Time) {
+	if e.idle.Expired(now) {
+		e.members, e.present = nil, nil
+	}
 }
 
 // Set implements [facts.Members].
 func (e *electorate) Set() (hash uint64, members, present []facts.Member) {
+	e.idle.Use()
 	if v := e.swim.LiveVersion(); v == e.version && e.members != nil {
 		return e.hash, e.members, e.present
 	}
-	e.version, e.hash, e.members = e.swim.LiveVersion(), 0, e.members[:0]
+	e.version, e.hash, e.members = e.swim.LiveVersion(), 0, slices.Grow(e.members[:0], e.swim.Len())
 	dead := false
 	for i := range e.swim.Len() {
 		if v := e.swim.Member(i); v.Claim.State != member.Left {

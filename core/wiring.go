@@ -67,7 +67,8 @@ func (m *Machine) startMachines(now Time) {
 	messages.Named, messages.Cut = m.roster.Named, m.routes.Cut
 	messages.Meta = func(key string) ([]byte, bool) { return m.metadata.Lookup(cfg.ID, key) }
 	m.messages = broadcast.New(now, messages)
-	electorate := &electorate{swim: m.swim, count: m.Census}
+	m.electorate = electorate{swim: m.swim, count: m.Census}
+	electorate := &m.electorate
 	electorate.seeds.Start(now, m.silenceMax())
 	m.facts = facts.New(now, facts.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out,

@@ -33,3 +33,25 @@ func Trim[T any](s *Slack, now member.Time, buffer *[]T) {
 	}
 	s.most, s.until = 0, now.Add(slackTime)
 }
+
+// Idle finds out that a cache or a buffer is no longer used, so that its owner can drop it.
+type Idle struct {
+	used  bool        // since the last look
+	until member.Time // when to look next
+}
+
+// idleTime is for how long it must have been unused. So it is made again at most once in twice this time.
+const idleTime = 10 * time.Second
+
+// Use notes a use.
+func (i *Idle) Use() { i.used = true }
+
+// Expired reports whether it is time to drop it. It must be called regularly.
+func (i *Idle) Expired(now member.Time) bool {
+	if now < i.until {
+		return false
+	}
+	unused := !i.used
+	*i = Idle{until: now.Add(idleTime)}
+	return unused
+}

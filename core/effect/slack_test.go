@@ -30,3 +30,20 @@ func TestABufferIsDroppedWhenABurstIsOver(t *testing.T) {
 		t.Errorf("a buffer of 200 bytes for 100 was dropped for one of %d", cap(buffer))
 	}
 }
+
+func TestACacheIsDroppedOnlyWhenItIsUnused(t *testing.T) {
+	var idle Idle
+	const lastUse = 63 * time.Second
+	for at := time.Duration(0); at <= lastUse+2*idleTime; at += time.Second {
+		if at <= lastUse && at%(9*time.Second) == 0 {
+			idle.Use()
+		}
+		if idle.Expired(member.Time(at)) {
+			if at < lastUse+idleTime {
+				t.Errorf("it is dropped after %v", at)
+			}
+			return
+		}
+	}
+	t.Error("it is kept")
+}
