@@ -5,6 +5,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/route"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -42,6 +43,12 @@ func (m *Machine) routeEvent(now Time, e *Event) {
 	case effect.MemberUpdated, effect.MemberRefuted, effect.MemberDied, effect.MemberLeft, effect.MemberForgotten:
 		m.routes.OnMember(now, e.ID, e.Claim, e.Kind == effect.MemberRefuted)
 	}
+}
+
+// onRerouted retransmits what a member has not acknowledged, now that there is a way to it.
+func (m *Machine) onRerouted(now Time, id member.NodeID) {
+	m.messages.Rerouted(now, id)
+	m.writes.Broadcasts().Rerouted(now, id)
 }
 
 // doubtSilent tests the paths to all members that owe an answer. Their timeouts may have been put down to a queue.
@@ -91,6 +98,7 @@ func (m *Machine) unwrap(now Time, in *Receive) {
 	from := in.From
 	t, body, rest, err := wire.Next(in.Payload)
 	if from.Lane == Stream {
+		m.swim.OnFrame(now, from.ID)
 		m.routes.OnFrame(now, from.ID, t == wire.TypePing || t == wire.TypeAck)
 	}
 	switch {

@@ -51,10 +51,13 @@ func (m *Machine) startMachines(now Time) {
 		Addrs: cfg.Addrs, Anchor: cfg.Anchor, Timing: cfg.Timing.Timing, PairWaits: cfg.PairWaits, MembersMax: cfg.MembersMax,
 		Keys: cfg.Keys, Rand: cfg.Rand, Out: &m.out, Root: func() wire.Root { return m.sync.Root() },
 		Wall: cfg.Wall, RTT: m.space.RTT, Zone: m.Zone, Held: cfg.Held, Intern: cfg.Intern, Congestion: m.control,
+		Lane:    func(id member.NodeID) Lane { return m.routes.Lane(id) },
+		Scouted: func(now Time, id member.NodeID, sent Time) { m.routes.OnScout(now, id, sent) },
 	})
 	m.gossip = gossip{swim: m.swim, out: &m.out, interval: cfg.Timing.GossipInterval, fanout: cfg.Timing.Fanout}
 	m.routes = route.New(route.Config{
 		Members: m.swim, Congestion: m.control, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax,
+		Rerouted: m.onRerouted,
 	})
 	m.roster = roster{
 		swim: m.swim, zones: &m.zones, rejected: func(id member.NodeID) (member.Epoch, bool) { return m.admission.EpochOf(id) },

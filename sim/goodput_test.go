@@ -341,7 +341,7 @@ func TestASilentHostIsNoticedBehindABacklogOfLargeMessages(t *testing.T) {
 		c.Run(10 * time.Second)
 		c.ShareLink(span(0, 5), Link{Bandwidth: 64_000, Queue: 500 * time.Millisecond})
 		every(c, 80*time.Millisecond, func(n int) { call(c, n%3, 4000, offerDeadline) })
-		c.Run(10 * time.Second)
+		c.Run(6 * time.Second)
 		c.Pause(4)
 		until(t, c, 15*time.Second, "all list it as dead", func() bool { return c.All(member.Dead, 4) })
 	}

@@ -174,7 +174,7 @@ func TestAPauseCountsAsOverloadUntilAPromptAnswer(t *testing.T) {
 	r.now = r.now.Add(5 * time.Second)
 	r.OnPause(r.now)
 	r.Measure(r.now, peer(1), sent)
-	if timeout, _ := r.Timeout(r.now, peer(1)); r.State(r.now) != Overloaded || timeout > 10*ms {
+	if timeout, _ := r.Timeout(r.now, peer(1)); r.State(r.now) != Starved || timeout > 10*ms {
 		t.Errorf("%+v, and a timeout of %v", r.Status(r.now), timeout)
 	}
 	r.answer(2, ms)

@@ -14,9 +14,9 @@
 //	Congested   a deficit has cut the window to a 16th      it has grown again: answers are prompt, or a drain acquits
 //	            frames wait on all streams                  they no longer do
 //	Overloaded  Delayed, with evidence of a deficit         that is 3 periods and a round trip old
-//	            the node was paused, or lacks CPU time      an answer is prompt
+//	Starved     the node was paused, or lacks CPU time      an answer is prompt
 //
-// A scout that finds the queue gone ends Recovery, Delayed and the deficit at once.
+// A scout that finds the queue gone ends Recovery and Delayed at once, unless there was a deficit.
 //
 // The files, in reading order:
 //

@@ -20,6 +20,7 @@ type scouts struct {
 	peer  member.NodeID // that has timed out, and may get the next one; zero if none has
 	sent  member.Time   // of the datagram that it has not answered
 	count int           // since the node was last Open
+	last  member.Time   // when one was last sent
 	pause effect.Timer
 }
 
@@ -50,12 +51,20 @@ func (c *Control) AnswersLost() bool {
 	return c.silence.came.Sub(max(c.burst.answered, c.queue.prompt)) >= c.periods(lostPeriods)
 }
 
+// LastDatagram returns when the last datagram came by UDP; 0 if none has.
+func (c *Control) LastDatagram() member.Time { return c.received }
+
+// AnsweredByDatagram reports whether an answer has come by UDP at this moment.
+func (c *Control) AnsweredByDatagram(now member.Time) bool {
+	return c.received == now && c.burst.answered == now
+}
+
 // scoutAfter is the least time for which a peer is silent before it gets a scout. An open node tests a stream after as long.
 const scoutAfter = 250 * time.Millisecond
 
 // OnTimeout notes that a peer has not answered a datagram that was first sent at a time.
 func (c *Control) OnTimeout(now member.Time, id member.NodeID, sent member.Time) {
-	if s := &c.scouts; s.peer.IsZero() && c.State(now) != Open && !s.pause.Running(now) && !c.Detoured(id, sent.Add(-c.periods(2))) {
+	if s := &c.scouts; s.peer.IsZero() && c.State(now) != Open && now >= c.scoutPauseEnd() && !c.Detoured(id, sent.Add(-c.periods(2))) {
 		s.peer, s.sent = id, sent
 	}
 }
@@ -68,23 +77,35 @@ func (c *Control) scoutDue() member.Time {
 		return member.Never
 	case b.sent < s.sent: // nothing that was sent since has been answered
 		return c.silenceDue(s.sent)
+	case c.detouring.Running(b.answered) && c.received < b.answered: // other peers answer on streams
+		return s.sent.Add(scoutAfter)
 	case b.queued < queueSign && !c.limited(b.answered): // other peers answer at once
 		return s.sent.Add(scoutAfter)
 	}
 	return member.Never
 }
 
+// scoutPauseEnd returns when a silence may get the next scout. The pause is for a queue that loses most answers. That still
+// delivers datagrams, so it does not hold once these have stopped.
+func (c *Control) scoutPauseEnd() member.Time {
+	s := &c.scouts
+	if c.received > s.last {
+		return min(s.pause.End(), c.received.Add(c.cfg.Period))
+	}
+	return s.pause.End()
+}
+
 // silenceDue returns when the queue would have let some answer through, for a datagram that was sent at a time.
 func (c *Control) silenceDue(sent member.Time) member.Time {
 	b := &c.burst
-	trip, oneWayPeriods := b.answered.Sub(b.sent)*5/4, lostPeriods/2
+	trip := b.answered.Sub(b.sent) * 5 / 4
 	if c.deficit.verdict.Running(sent) {
-		trip, oneWayPeriods = max(trip, swing*c.overall.Mean), lostPeriods
+		trip = max(trip, min(swing*c.overall.Mean, c.cfg.Period))
 	}
 	patience := max(trip, scoutAfter) + waitsInTrip*c.waited(max(sent, c.wait.at))
 	due := max(sent, b.answered).Add(patience)
 	// While datagrams come, a block of one direction is less likely than a queue that overflows.
-	return min(max(due, c.silence.came.Add(patience)), due.Add(c.periods(oneWayPeriods)))
+	return min(max(due, c.silence.came.Add(patience)), due.Add(c.cfg.Period))
 }
 
 // NextScout returns the peer to ping on a new connection, if any. A node calls it in each step.
@@ -104,22 +125,23 @@ func (c *Control) SpendScout(now member.Time) bool {
 	s := &c.scouts
 	s.pause.Start(now, Backoff{First: c.periods(scoutPeriods), Max: c.periods(recoveryPeriods)}.After(s.count))
 	s.count++
+	s.last = now
 	s.peer = member.NodeID{}
 	c.budget.spent += uint64(prices[Dial].cost)
 	return true
 }
 
-// OnScoutAnswer forgets the queue, and reports that, if a handshake and a ping together have taken less than one round trip through it.
-// On a narrow link none is that quick, so it also counts that they have passed while no datagram has.
-func (c *Control) OnScoutAnswer(now, sent member.Time) (empty bool) {
+// OnScoutAnswer reports whether datagrams cannot be waiting in a queue: either a handshake and a ping have overtaken them,
+// or these have taken less than one round trip through the queue. Then it is gone, and is forgotten. Otherwise the window
+// stays small, since the link is as narrow for streams.
+func (c *Control) OnScoutAnswer(now, sent member.Time) (passed bool) {
 	q := &c.queue
+	overtook := c.burst.newest < sent || c.received < sent
 	stillQueued := c.burst.answered > sent && c.burst.queued >= queueSign
-	quick := now.Sub(sent) < slack+q.least*3/4 && !stillQueued && (!c.withoutUDP(now) || !c.limited(now))
-	onlyTCP := c.received < sent.Add(-scoutAfter) && !c.detouring.Running(now)
+	quick := now.Sub(sent) < slack+q.least*3/4 && !stillQueued
 	// The queue of a full link is empty for a moment whenever the senders hold back.
-	isLull := c.deficit.verdict.Running(now) && c.received > sent
-	if isLull || (!quick && !onlyTCP) {
-		return false
+	if c.deficit.verdict.Running(now) || !quick {
+		return overtook
 	}
 	*q = queue{prompt: now, initial: q.initial, former: q.former}
 	c.window, c.deficit, c.surge = window{}, deficit{}, surge{}

@@ -21,8 +21,10 @@ const (
 	Delayed
 	// Congested slows messages down, and gives resends the pace of plain gossip.
 	Congested
-	// Overloaded rests the failure detector, since a missing answer proves nothing.
+	// Overloaded lets no suspicion run out, since the link may lose the refutation.
 	Overloaded
+	// Starved rests the failure detector, since answers may be waiting for this node itself.
+	Starved
 )
 
 // recoveryPeriods is how long Recovery lasts.
@@ -32,7 +34,9 @@ const recoveryPeriods = 30
 func (c *Control) State(now member.Time) State {
 	delayed := c.queue.delayed.Running(now)
 	switch {
-	case c.pause.unanswered(now), c.starved(now), delayed && c.deficit.fresh.Running(now):
+	case c.pause.unanswered(now), c.starved(now):
+		return Starved
+	case delayed && c.deficit.fresh.Running(now):
 		return Overloaded
 	case c.backlogged(now), c.halvings(now) >= congestedHalvings:
 		return Congested

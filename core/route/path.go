@@ -44,6 +44,8 @@ const (
 type datagramLane struct {
 	health   health
 	since    member.Time // of the first doubt, unless it is working
+	stranded bool        // Config.Rerouted is due
+	deaf     bool        // see Router.doubtDeafness
 	tests    int         // pings without an answer
 	due      member.Time // of the next ping, unless it is working
 	answered member.Time
@@ -54,6 +56,7 @@ type streamLane struct {
 	since     member.Time // of the first failure, unless it is working
 	waiting   member.Time // since when a ping has no answer; 0: none is under way
 	awaited   wire.Seq    // of that ping
+	pinged    member.Time // see Router.Ping
 	tested    member.Time // of the last ping, or the beginning of the present use
 	due       member.Time // of the next ping, unless it is working or waiting
 	used      member.Time // when data last went over it
@@ -124,7 +127,7 @@ func (p *path) wake(at member.Time) {
 
 func (p *path) doubtDatagrams(now member.Time) {
 	if d := &p.datagram; d.health == working {
-		d.health, d.since, d.tests, d.due = doubted, now, 0, now
+		*d = datagramLane{health: doubted, since: now, due: now, answered: d.answered}
 		p.wake(now + 1)
 	}
 }
@@ -132,8 +135,7 @@ func (p *path) doubtDatagrams(now member.Time) {
 func (p *path) onDetour(now member.Time) {
 	d := &p.datagram
 	if d.health < avoided && (d.answered == 0 || now.Sub(d.answered) >= p.r.cfg.Period) {
-		p.doubtDatagrams(now)
-		d.health = avoided
+		p.avoidDatagrams(now)
 	}
 }
 
@@ -159,26 +161,6 @@ func (p *path) onStreamUse(now member.Time) {
 	}
 	if s.health == working && now.Sub(s.tested) >= useTest {
 		p.testStream(now)
-	}
-}
-
-// tryStream tests the stream if datagrams get no answer. When a link is full, that is so on all paths. So one
-// is tried in a period, unless another has shown that streams are the way.
-func (p *path) tryStream(now member.Time) {
-	r, d, s := p.r, &p.datagram, &p.stream
-	needed := d.health == doubted && d.tests >= askStream && s.health == working && s.waiting == 0
-	allowed := now >= r.tryAfter || now < r.tryAllUntil
-	if needed && allowed && r.cfg.Congestion.Spend(now, congestion.Handshake) {
-		r.tryAfter = now.Add(r.cfg.Period)
-		p.testStream(now)
-	}
-}
-
-// onDetourFound notes that a stream works where datagrams do not.
-func (r *Router) onDetourFound(now member.Time) {
-	r.tryAllUntil = now.Add(useRun)
-	for _, p := range r.paths {
-		p.tryStream(now)
 	}
 }
 
@@ -237,8 +219,7 @@ func (p *path) onAck(now member.Time, lane effect.Lane, seq wire.Seq) {
 		}
 		s.health, s.waiting, s.answered = working, 0, now
 		if d.health == doubted && d.tests >= askStream && prompt {
-			d.health = avoided
-			p.r.onDetourFound(now)
+			p.onOvertaken(now)
 		}
 		return
 	}
@@ -291,11 +272,15 @@ func (p *path) tickDatagrams(now member.Time) {
 	if d.health == working {
 		return
 	}
+	if d.stranded {
+		d.stranded = false
+		p.r.cfg.Rerouted(now, p.peer)
+	}
 	if now < d.due {
 		p.wake(d.due)
 		return
 	}
-	if p.r.busy(now, p.peer) && d.health == doubted { // pings would only add to its queue
+	if d.health == doubted && p.needsNoTest(now) {
 		d.health = working
 		return
 	}
@@ -305,6 +290,9 @@ func (p *path) tickDatagrams(now member.Time) {
 		return
 	}
 	p.r.cfg.Members.Ping(p.peer, effect.Datagram)
+	if d.deaf && d.health == avoided { // its connection would become idle before the first probe needs it
+		p.r.Ping(now, p.peer)
+	}
 	d.tests++
 	p.tryStream(now)
 	if d.tests > askStream && !p.judgeable(now) {

@@ -34,6 +34,8 @@ type Config struct {
 	Rand       *rand.Rand
 	Period     time.Duration // of probes
 	PayloadMax int
+	// Rerouted is called when datagrams to a member begin to take a stream. Those that were sent before are lost.
+	Rerouted func(now member.Time, id member.NodeID)
 }
 
 // Router knows which lanes work to which peers. Not for concurrent use.
@@ -45,7 +47,7 @@ type Router struct {
 	byID  map[member.NodeID]*path
 	due   member.Time // no path is due before
 
-	tryAfter, tryAllUntil member.Time // see path.tryStream
+	fallback fallback
 
 	queued  int    // bytes in all tunnels
 	dropped uint64 // frames that no tunnel has carried
@@ -119,10 +121,31 @@ func (r *Router) remove(obsolete func(*path) bool) {
 
 // Lane returns the lane on which a small payload is most likely to reach a member.
 func (r *Router) Lane(id member.NodeID) effect.Lane {
-	if p := r.byID[id]; p != nil && p.detours() {
+	if r.detours(id, r.fallback.total) {
 		return effect.Stream
 	}
 	return effect.Datagram
+}
+
+// detours reports whether datagrams to a member take a stream. presumed is the answer if no test speaks against either lane.
+func (r *Router) detours(id member.NodeID, presumed bool) bool {
+	p := r.byID[id]
+	if p == nil {
+		return presumed
+	}
+	return p.detours() || (presumed && p.stream.health < avoided)
+}
+
+// Ping pings a member on the lane that works. A stream loses nothing, so a ping on it is not repeated within a period.
+func (r *Router) Ping(now member.Time, id member.NodeID) {
+	if !r.detours(id, false) {
+		r.cfg.Members.Ping(id, effect.Datagram)
+		return
+	}
+	if s := &r.byID[id].stream; s.pinged <= s.answered || now.Sub(s.pinged) >= r.cfg.Period {
+		s.pinged = now
+		r.cfg.Members.Ping(id, effect.Stream)
+	}
 }
 
 // Cut reports whether tests on both lanes to a member get no answer.
@@ -136,6 +159,7 @@ func (r *Router) Cut(id member.NodeID) bool {
 
 // Choose decides how each send of this step travels, and sets its Lane and its Use. It may add sends.
 func (r *Router) Choose(now member.Time) {
+	r.reviewFallback(now)
 	out := r.cfg.Out
 	for i := range len(out.Sends) {
 		s := &out.Sends[i]
@@ -146,9 +170,8 @@ func (r *Router) Choose(now member.Time) {
 		case s.Use != effect.Data:
 		case s.Lane == effect.Stream:
 			r.chooseForFrame(now, s)
-		case len(r.paths) > 0 && r.Lane(s.To) == effect.Stream:
+		case r.detours(s.To, r.fallback.total && isAwaited(out.Payload(s))) && r.pathTo(now, s.To) != nil:
 			s.Lane, s.Use = effect.Stream, effect.Detoured
-			r.byID[s.To].used = now
 			r.cfg.Congestion.OnDetour(now, s.To)
 		}
 	}
@@ -175,11 +198,12 @@ func (r *Router) busy(now member.Time, id member.NodeID) bool {
 
 // Doubt tests whether datagrams reach a member, after some got no answer.
 func (r *Router) Doubt(now member.Time, id member.NodeID) {
-	if r.busy(now, id) {
+	if r.busy(now, id) && !r.fallback.reachesNobody(now) {
 		return
 	}
 	if p := r.pathTo(now, id); p != nil {
 		p.doubtDatagrams(now)
+		p.followOthers(now)
 	}
 }
 
@@ -236,6 +260,9 @@ func (r *Router) Stalled(now member.Time) (addrs []netip.AddrPort) {
 
 // OnAck takes the answer of a member to a ping, on the lane that the ping took.
 func (r *Router) OnAck(now member.Time, from effect.Peer, seq wire.Seq) {
+	if from.Lane == effect.Datagram {
+		r.fallback.answered = now
+	}
 	if p := r.byID[from.ID]; p != nil {
 		p.onAck(now, from.Lane, seq)
 	}
@@ -243,6 +270,7 @@ func (r *Router) OnAck(now member.Time, from effect.Peer, seq wire.Seq) {
 
 // OnFrame takes a frame that came on a stream. isTest says that it is a ping or an ack.
 func (r *Router) OnFrame(now member.Time, from member.NodeID, isTest bool) {
+	r.doubtDeafness(now, from)
 	p := r.byID[from]
 	if !isTest {
 		p = r.pathTo(now, from)
@@ -260,6 +288,9 @@ func (r *Router) OnFrame(now member.Time, from member.NodeID, isTest bool) {
 func (r *Router) OnDetour(now member.Time, from member.NodeID) {
 	if p := r.pathTo(now, from); p != nil {
 		p.onDetour(now)
+		if !r.fallback.total && r.isDeaf(now) {
+			p.onOvertaken(now)
+		}
 		r.cfg.Congestion.OnDetour(now, from)
 	}
 }

@@ -28,20 +28,21 @@ const (
 type probe struct {
 	stage  stage
 	target *entry
-	epoch  member.Epoch // of the target, when the probe began
-	seq    wire.Seq     // of the first ping, and of what is asked of helpers
-	sent   member.Time  // of the first ping
-	again  wire.Seq     // of the second ping, so that it is known which is answered; seq until then
-	resent member.Time  // of the second ping
-	dialed member.Time  // of the ping on a stream
-	due    member.Time  // when the stage times out if there are no queues
-	next   member.Time  // when to look at it again
-	defers bool         // the ping on a stream waits for the next stage
-	asked  int          // how many helpers were asked
-	nacks  int          // how many of them sent a nack
-	late   bool         // this node was overloaded or starved, or its timer late, so the fault may be its own
-	early  bool         // the cluster was forming, so silence proves nothing
-	acked  bool         // the target itself has answered a ping
+	epoch  member.Epoch  // of the target, when the probe began
+	seq    wire.Seq      // of the first ping, and of what is asked of helpers
+	sent   member.Time   // of the first ping
+	again  wire.Seq      // of the second ping, so that it is known which is answered; seq until then
+	resent member.Time   // of the second ping
+	dialed member.Time   // of the ping on a stream
+	due    member.Time   // when the stage times out if there are no queues
+	next   member.Time   // when to look at it again
+	heldUp time.Duration // how much longer than their timeouts the stages have waited
+	defers bool          // the ping on a stream waits for the next stage
+	asked  int           // how many helpers were asked
+	nacks  int           // how many of them sent a nack
+	late   bool          // this node was starved, or its timer late, so the fault may be its own
+	early  bool          // the cluster was forming, so silence proves nothing
+	acked  bool          // the target itself has answered a ping
 }
 
 func (p *probe) waiting() bool { return p.stage != idle && p.stage != answered }
@@ -72,9 +73,9 @@ type prober struct {
 func (pr *prober) tick(now member.Time) {
 	p := &pr.probe
 	if p.waiting() && now >= p.next {
-		overloaded := pr.cfg.Congestion.State(now) == congestion.Overloaded
-		p.late = p.late || pr.cfg.overdue(now, p.next) || overloaded
-		if p.stage != direct && overloaded { // the refusal of its knock may be as late as an answer
+		starved := pr.cfg.Congestion.State(now) == congestion.Starved
+		p.late = p.late || pr.cfg.overdue(now, p.next) || starved
+		if p.stage != direct && starved { // the refusal of its knock may be as late as an answer
 			pr.knocked = *p
 		}
 		p.early = p.early || pr.forming.underway(now)
@@ -84,11 +85,14 @@ func (pr *prober) tick(now member.Time) {
 		}
 		switch excused := p.due.Add(pr.stretch(now)); {
 		case now < excused && !p.late:
+			p.heldUp += excused.Sub(now)
 			p.next = excused
 		case p.stage == direct:
 			pr.forming.probed(now, false)
 			p.enter(repeated, now.Add(pr.timeoutOf(now, p.target)))
 			pr.repeat(now)
+		case pr.skipsHelpers(now):
+			pr.failed(now)
 		case p.stage == repeated:
 			p.enter(indirect, now.Add(2*pr.timeoutOf(now, p.target)))
 			if p.defers {
@@ -106,6 +110,12 @@ func (pr *prober) tick(now member.Time) {
 	}
 }
 
+// skipsHelpers reports whether the probe ends after its second ping. Behind a long queue, helpers would take two more round
+// trips to say what the witnesses say.
+func (pr *prober) skipsHelpers(now member.Time) bool {
+	return pr.probe.stage == repeated && !pr.probe.late && pr.cfg.Congestion.Standing(now) >= pr.cfg.Timing.ProbePeriod/2
+}
+
 // stretch returns how much longer than its timeout the present stage waits, since answers pass queues. A second
 // ping costs little, so it waits only for a long queue.
 func (pr *prober) stretch(now member.Time) time.Duration {
@@ -114,6 +124,8 @@ func (pr *prober) stretch(now member.Time) time.Duration {
 		switch trip := standing + standing/4; { // the timeouts allow for a part of it
 		case pr.probe.stage == direct:
 			return max(trip-pr.probe.due.Sub(pr.probe.sent), 0)
+		case pr.skipsHelpers(now) && pr.probe.resent != 0: // an answer still comes before those of the witnesses
+			return trip / 4
 		case control.State(now) == congestion.Delayed && control.QueueDelay(now) < standing:
 			return max(trip-pr.timeoutOf(now, pr.probe.target), 0)
 		}
@@ -135,10 +147,10 @@ func (pr *prober) overshoot(now member.Time) time.Duration {
 	return max(min(control.Overall().Timeout(), 2*pr.timeoutMax())-p.due.Sub(p.sent), 0)
 }
 
-// repeat pings the target again, and on a stream, too. An overloaded node sends one ping a period.
+// repeat pings the target again, and on a stream, too. A starved node sends one ping a period.
 func (pr *prober) repeat(now member.Time) {
 	p := &pr.probe
-	if pr.cfg.Congestion.State(now) == congestion.Overloaded {
+	if pr.cfg.Congestion.State(now) == congestion.Starved {
 		return
 	}
 	p.again, p.resent = pr.send.nextSeq(), now
@@ -180,7 +192,7 @@ func (m *Machine) Scout(now member.Time, id member.NodeID) {
 	}
 }
 
-// scout needs a new connection. On an open one, the answer would be quick even behind a queue.
+// scout lets a datagram race a new connection. On an open one, the answer would be quick even behind a queue.
 func (pr *prober) scout(now member.Time, e *entry) {
 	if p := &pr.probe; p.target == e && p.dialed == 0 && !p.acked {
 		p.dialed = now
@@ -188,6 +200,7 @@ func (pr *prober) scout(now member.Time, e *entry) {
 	} else {
 		pr.scouted = probe{target: e, seq: pr.send.nextSeq(), dialed: now}
 	}
+	pr.ping(now, e, pr.send.nextSeq(), effect.Datagram)
 	pr.ping(now, e, pr.scouted.seq, effect.Stream)
 	pr.cfg.Out.Last().Fresh = true
 }
@@ -211,6 +224,10 @@ func (pr *prober) start(now member.Time) {
 	pr.probe = probe{target: target, epoch: target.claim().Epoch, seq: seq, again: seq, sent: now}
 	pr.probe.enter(direct, now.Add(pr.timeoutOf(now, target)))
 	pr.ping(now, target, pr.probe.seq, effect.Datagram)
+	if pr.cfg.laneTo(target.ID()) == effect.Stream && pr.cfg.Congestion.Standing(now) > 0 { // that ping is not worth a long wait
+		pr.probe.stage = repeated
+		pr.pingOnStream(now)
+	}
 }
 
 // ping pings a member. A suspect is told first what it is accused of, so
@@ -259,10 +276,11 @@ func (pr *prober) failed(now member.Time) {
 	}
 	pr.cfg.Out.Report(effect.Event{Kind: effect.ProbeFailed, ID: p.target.ID(), Name: p.target.Name(), Claim: p.target.claim(), Count: p.nacks, Total: p.asked})
 	if !p.late && !p.early {
-		if p.dialed == 0 && pr.cfg.Congestion.SpendScout(now) { // its answer comes before those of the witnesses
+		if control := pr.cfg.Congestion; p.dialed == 0 && control.State(now) < congestion.Overloaded && control.SpendScout(now) { // its answer comes before those of the witnesses
 			pr.scout(now, p.target)
 		}
 		pr.judge.doubt(now, p.target)
+		pr.judge.credit(now, p.target, p.heldUp)
 	}
 	// Behind a queue silence is slow to convict, but a refused connection is not.
 	if control := pr.cfg.Congestion; control.Standing(now) > 0 && control.Spend(now, congestion.Knock) {
@@ -308,6 +326,9 @@ func (pr *prober) onAck(now member.Time, from effect.Peer, a *wire.Ack) bool {
 		scout := *s
 		*s = probe{}
 		if pr.cfg.Congestion.OnScoutAnswer(now, scout.dialed) {
+			if pr.cfg.Scouted != nil {
+				pr.cfg.Scouted(now, from.ID, scout.dialed)
+			}
 			pr.cfg.Out.Report(effect.Event{Kind: effect.ProbeLate, ID: from.ID, Path: effect.PathStream, Elapsed: now.Sub(scout.dialed)})
 		}
 		if scout.seq != p.seq {

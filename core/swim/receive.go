@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -55,6 +56,9 @@ func (m *Machine) Heard(now member.Time, id member.NodeID) {
 	// which suspicions do not age.
 	if !known || e.state != member.Left {
 		m.evidence.onHeard(now)
+	}
+	if known && e.suspicion.open() && m.cfg.Congestion.State(now) >= congestion.Delayed { // the queue may lose its answers
+		m.judge.heardThroughQueue(now, e)
 	}
 	m.relays.confirmAlive(id)
 	m.prober.heard(id)

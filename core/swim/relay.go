@@ -23,6 +23,7 @@ type relay struct {
 	again    int            // how many more pings to send
 	pace     time.Duration  // between two pings
 	next     member.Time    // when the next ping, the nack or the end is due
+	queued   bool           // the answer has to wait behind other packets of the target
 	urgent   bool           // the target's host has refused a stream from the asker
 }
 
@@ -79,18 +80,22 @@ func (rs *relays) onPingReq(now member.Time, from effect.Peer, req *wire.PingReq
 	}
 	budget := min(req.Budget, rs.health.period())
 	// The nack leaves at 80 % of the asker's budget (Lifeguard section IV-A).
-	standing := rs.cfg.Congestion.Standing(now)
+	standing, lane := rs.cfg.Congestion.Standing(now), rs.cfg.laneTo(req.Target)
+	if known && standing > 0 && lane == effect.Stream { // each stream has a queue of its own, and a frame shows only when it is whole
+		standing = max(standing, e.heard.Add(rs.cfg.Timing.Suspicion).Sub(now))
+	}
 	nackAt := now.Add(budget*4/5 + standing)
 	r := relay{
 		asker: from, theirs: req.Seq, ours: rs.send.nextSeq(), target: req.Target,
 		nackAt: nackAt, expireAt: now.Add(budget + standing), next: nackAt, addr: to, urgent: urgent,
 	}
-	if r.pace = budget / 4; r.pace > rs.cfg.Timing.ProbeTimeout {
+	r.queued = lane == effect.Stream || standing > 0
+	if r.pace = budget / 4; r.pace > rs.cfg.Timing.ProbeTimeout && lane == effect.Datagram {
 		r.again, r.next = relayTries-1, now.Add(r.pace)
 	}
 	rs.running = append(rs.running, r)
-	rs.ping(now, &r, effect.Datagram)
-	if urgent {
+	rs.ping(now, &r, lane)
+	if urgent && lane != effect.Stream {
 		rs.ping(now, &r, effect.Stream)
 	}
 }
@@ -139,10 +144,10 @@ func (rs *relays) onAck(from effect.Peer, a *wire.Ack) bool {
 }
 
 // confirmAlive is called for each packet from a member. If other members have asked for a probe of
-// it because its host refused their streams, it tells them that the member is alive.
+// it because its host refused their streams, or its answer is in a queue, it tells them that the member is alive.
 func (rs *relays) confirmAlive(id member.NodeID) {
 	for i := len(rs.running) - 1; i >= 0; i-- {
-		if r := &rs.running[i]; r.urgent && r.target == id {
+		if r := &rs.running[i]; (r.urgent || r.queued) && r.target == id {
 			rs.end(i)
 		}
 	}
@@ -187,7 +192,7 @@ func (rs *relays) tick(now member.Time) {
 
 // busy reports whether an answer may be waiting in a queue of this node. More pings would only lengthen that.
 func (rs *relays) busy(now member.Time) bool {
-	return rs.cfg.Congestion.State(now) == congestion.Overloaded || rs.cfg.Congestion.QueueDelay(now) >= rs.cfg.Timing.ProbePeriod
+	return rs.cfg.Congestion.State(now) == congestion.Starved || rs.cfg.Congestion.QueueDelay(now) >= rs.cfg.Timing.ProbePeriod
 }
 
 // deadline returns when tick has something to do.

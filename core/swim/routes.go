@@ -19,6 +19,27 @@ func (m *Machine) Ping(id member.NodeID, lane effect.Lane) wire.Seq {
 	return m.send.seq
 }
 
+// laneTo returns the lane on which a ping is most likely to reach a member.
+func (c *Config) laneTo(id member.NodeID) effect.Lane {
+	if c.Lane == nil {
+		return effect.Datagram
+	}
+	return c.Lane(id)
+}
+
+// OnFrame tells the machine that a frame has come on a stream. If the sender's answers take that stream, too, they are
+// not lost, but behind the frame. The others are told, since their streams may be slower.
+func (m *Machine) OnFrame(now member.Time, id member.NodeID) {
+	e, known := m.table.find(id)
+	if !known || !e.suspicion.open() || m.cfg.laneTo(id) != effect.Stream {
+		return
+	}
+	if e.state == member.Suspect {
+		m.answers.excuse(now, e, m.cfg.Timing.Suspicion+m.cfg.Congestion.Standing(now))
+	}
+	m.judge.heardThroughQueue(now, e)
+}
+
 // TellSuspect tells a member on a lane that it is suspected, if it is.
 func (m *Machine) TellSuspect(id member.NodeID, lane effect.Lane) {
 	if e, known := m.table.find(id); known && e.state == member.Suspect {

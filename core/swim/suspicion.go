@@ -19,8 +19,9 @@ import (
 // The times started and public are read from the clock of evidence.go.
 type suspicion struct {
 	started     member.Time
-	public      member.Time // 0: it is quiet
-	next        member.Time // when to consider it again
+	public      member.Time   // 0: it is quiet
+	next        member.Time   // when to consider it again
+	heldUp      time.Duration // see judge.credit
 	accusers    []member.NodeID
 	seq         wire.Seq        // the number with which witnesses were asked last
 	asked       int             // how often witnesses were asked
@@ -51,6 +52,7 @@ type judge struct {
 	flaps     *flaps
 	witnesses *witnesses
 	crashes   *crashes
+	rollCall  rollCall
 	suspects  []*entry // with a suspicion, quiet or not
 }
 
@@ -72,6 +74,18 @@ func (j *judge) doubt(now member.Time, e *entry) {
 		j.reportAccuser(e, 0)
 		j.askWitnesses(now, e)
 		j.consider(now, e)
+	}
+}
+
+// credit counts the time by which a queue has delayed the accusation that this node has just begun. The member was
+// silent then, too. Its time to refute stays the same.
+func (j *judge) credit(now member.Time, e *entry, heldUp time.Duration) {
+	t := &j.cfg.Timing
+	if j.table.Live() <= 2 { // the only peer is due in each period
+		heldUp = now.Sub(j.evidence.heard) - t.ProbePeriod*3/2
+	}
+	if s := &e.suspicion; s.open() && j.ageOf(now, e) == 0 {
+		s.heldUp = min(max(heldUp, 0), t.SuspicionMax/2)
 	}
 }
 
@@ -214,6 +228,7 @@ func (j *judge) mayBeHealing(now member.Time, e *entry) bool {
 //
 //	quiet   enough accusers                   → public
 //	        denied, after a period and a half → dropped
+//	        overloaded, after as long         → dropped
 //	        Suspicion is over                 → public, and unreachable
 //	public  Suspicion is over                 → dead if there are enough accusers, else unreachable
 //	        SuspicionMax is over              → dead
@@ -226,7 +241,7 @@ func (j *judge) consider(now member.Time, e *entry) {
 	if j.considerRefused(now, e) {
 		return
 	}
-	if j.forming.underway(now) || j.cfg.Congestion.State(now) == congestion.Overloaded {
+	if j.forming.underway(now) || j.cfg.Congestion.State(now) == congestion.Starved {
 		j.postpone(now, e)
 		return
 	}
@@ -255,7 +270,7 @@ func (j *judge) considerQuiet(now member.Time, e *entry) {
 	switch age := j.ageOf(now, e); {
 	case age < wait:
 		s.next = now.Add(wait - age)
-	case s.denials > 0:
+	case s.denials > 0, j.cfg.Congestion.State(now) == congestion.Overloaded:
 		j.drop(e)
 	case age < t.Suspicion:
 		if s.asked < asksMax {
@@ -272,9 +287,17 @@ func (j *judge) considerQuiet(now member.Time, e *entry) {
 // considerPublic considers a suspicion that all members know of.
 func (j *judge) considerPublic(now member.Time, e *entry) {
 	s, t := &e.suspicion, j.cfg.Timing.among(j.table.Live())
-	age := j.ageOf(now, e)
-	known := j.knownFor(now, e) - 2*j.cfg.Congestion.Standing(now) // the rumor and the refutation take two hops each
+	age := j.ageOf(now, e) + s.heldUp
+	known := j.knownFor(now, e) - 2*j.cfg.Congestion.Standing(now)  // the rumor and the refutation take two hops each
+	if j.cfg.laneTo(e.ID()) == effect.Stream && j.corroborated(e) { // failed probes are the first sign that streams have a backlog
+		t.Suspicion = min(j.evidence.health.stretch(t.Suspicion), t.SuspicionMax)
+	}
+	if age >= t.SuspicionMax/2 {
+		j.beginRollCall(now, e)
+	}
 	switch {
+	case j.cfg.Congestion.State(now) == congestion.Overloaded && !j.corroborated(e):
+		s.next = now.Add(t.ProbePeriod)
 	case age < t.SuspicionMax && e.isLate(now):
 		s.next = e.lateUntil
 	case age < t.SuspicionMax && j.cfg.Congestion.AnswersLost(): // a full queue may lose the refutation several times
@@ -341,7 +364,7 @@ func (j *judge) tick(now member.Time) {
 
 // deadline returns when tick has something to do.
 func (j *judge) deadline() member.Time {
-	at := member.Never
+	at := j.rollCall.round.Deadline()
 	for _, e := range j.suspects {
 		at = min(at, e.suspicion.next)
 	}
@@ -351,6 +374,7 @@ func (j *judge) deadline() member.Time {
 // onPause puts off all verdicts for as long as this node did not run, and a little longer: a
 // refutation that has come meanwhile may still be unread.
 func (j *judge) onPause(now member.Time, gap time.Duration) {
+	j.rollCall = rollCall{}
 	for _, e := range j.suspects {
 		e.suspicion.next = max(e.suspicion.next.Add(gap), now.Add(j.cfg.Timing.ProbeTimeout))
 	}
@@ -405,7 +429,7 @@ func (j *judge) spreadVerdict(now member.Time, e *entry) {
 }
 
 // postpone drops a quiet suspicion, unless witnesses may still confirm a refusal. A public one is
-// judged when the cluster has formed, and this node is not overloaded.
+// judged when the cluster has formed, and this node is not starved.
 func (j *judge) postpone(now member.Time, e *entry) {
 	if s := &e.suspicion; s.public == 0 && (len(s.refusers) == 0 || j.ageOf(now, e) >= j.witnessWait()+2*j.cfg.Congestion.Standing(now)) {
 		j.drop(e)
@@ -428,11 +452,12 @@ func (j *judge) expectedDeath(now member.Time, e *entry) bool {
 // do so only once for each incarnation. Otherwise a peer that never hears the refutation could
 // put off all verdicts for ever.
 func (j *judge) doubtSuspicions(now member.Time, cutOff bool) {
+	j.rollCall = rollCall{}
 	at := j.evidence.connectedTime(now)
 	for _, e := range j.suspects {
 		if s := &e.suspicion; cutOff {
 			s.started, s.accusers, s.next = at, s.accusers[:1], now.Add(j.witnessWait())
-			s.refusers = s.refusers[:0]
+			s.refusers, s.heldUp = s.refusers[:0], 0
 			if s.public != 0 {
 				s.public = at
 			}

@@ -23,6 +23,7 @@
 //   - suspicion.go, witness.go, refusal.go: the judge, which decides which members are dead, the
 //     witnesses that it asks, and what follows if a host refuses a stream; crash.go: which dead
 //     members are proven to have crashed;
+//   - rollcall.go: how a few survivors find all that are gone;
 //   - evidence.go, late.go, forming.go: when a missing answer is no evidence, because this node
 //     was cut off, a member is busy, or many members join at once;
 //   - claims.go: the records of members, and their accusations of each other;
@@ -76,6 +77,10 @@ type Config struct {
 	Rand       *rand.Rand
 	// Congestion knows the round trips, and whether this node is overloaded.
 	Congestion *congestion.Control
+	// Lane, if set, returns the lane on which small payloads reach a member.
+	Lane func(member.NodeID) effect.Lane
+	// Scouted, if set, is called when the answer to a scout shows that datagrams are in no queue; see [Machine.Scout].
+	Scouted func(now member.Time, id member.NodeID, sent member.Time)
 	// Out receives all effects.
 	Out *effect.Out
 	// Root returns the root to put into pings and acks.
@@ -177,6 +182,7 @@ func (m *Machine) Tick(now member.Time) {
 	}
 	m.prober.tick(now)
 	m.judge.tick(now)
+	m.judge.tickRollCall(now)
 	m.flaps.tick(now)
 	m.degraded.tick(now)
 	m.relays.tick(now)

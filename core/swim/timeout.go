@@ -23,7 +23,8 @@ func (pr *prober) timeoutOf(now member.Time, e *entry) time.Duration {
 			timeout = 2*estimate + t.ProbeTimeout/2
 		}
 	}
-	return pr.health.stretch(min(max(timeout, t.ProbeTimeout/2), pr.timeoutMax()))
+	timeout = min(max(timeout, t.ProbeTimeout/2), pr.timeoutMax())
+	return max(pr.health.stretch(timeout)-pr.cfg.Congestion.Standing(now), timeout) // probes wait for a queue anyway
 }
 
 // timeoutMax returns the longest timeout of a ping in good local health. It leaves helpers half of

@@ -130,7 +130,7 @@ func (j *judge) askWitnesses(now member.Time, subject *entry) {
 	s.asked++
 	s.seq = j.send.nextSeq()
 	j.answers.await(now, subject, s.seq)
-	j.send.open(subject, effect.Datagram)
+	j.send.open(subject, j.cfg.laneTo(subject.ID()))
 	j.send.ping(s.seq)
 	panel, unwell := j.witnesses.of(subject), 0
 	for _, w := range panel {
@@ -191,6 +191,15 @@ func (j *judge) onDenial(from effect.Peer, e *entry) {
 	if s := &e.suspicion; s.denier != from.ID {
 		s.denials, s.denier = s.denials+1, from.ID
 	}
+}
+
+// heardThroughQueue takes any packet of an accused member for an answer. If it is a suspect, its time to refute begins again.
+func (j *judge) heardThroughQueue(now member.Time, e *entry) {
+	if s := &e.suspicion; s.public != 0 {
+		s.started, s.heldUp = j.evidence.connectedTime(now), 0
+		s.public = s.started
+	}
+	j.onDenial(effect.Peer{ID: e.ID()}, e)
 }
 
 // corroborate adds a witness to the accusers of a suspect, after the witness has also failed to

@@ -119,7 +119,7 @@ func (c *Collector) OnEvents(now member.Time) {
 		e := &c.out.Events[i]
 		changed = changed || e.Claim.State.Valid()
 		accuses := (e.Kind == effect.MemberAccused || e.Kind == effect.MemberSuspected) && e.By == c.id
-		if accuses && c.swim.Health() > 0 && !c.swim.Busy(now, e.ID) && !c.swim.Isolated(now) {
+		if accuses && c.swim.Health() > 0 && !c.swim.Busy(now, e.ID) && !c.swim.Isolated(now) && c.control.State(now) < congestion.Overloaded {
 			c.ledger.OnProbeFailed(now)
 		}
 	}

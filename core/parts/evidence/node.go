@@ -65,7 +65,7 @@ func (n ledgerNode) Ping(now member.Time, id member.NodeID, stream bool) (afford
 	case stream && n.control.State(now) < congestion.Recovery && n.control.Spend(now, congestion.Handshake): // after a pause or an overload all would connect to all
 		n.swim.Ping(id, effect.Stream)
 	case n.control.Spend(now, congestion.Repair):
-		n.swim.Ping(id, n.routes.Lane(id))
+		n.routes.Ping(now, id)
 	default:
 		return false
 	}

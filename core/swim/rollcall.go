@@ -1,0 +1,104 @@
+package swim
+
+import (
+	"github.com/hearsay-gossip/hearsay/core/congestion"
+	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// rollCall pings many members at once. SWIM finds failures quickly because the members share the probing. A few survivors
+// would have to probe all others in turn, at the pace of their poor local health. So a node calls the roll if a suspicion has found
+// too few witnesses in half of SuspicionMax, and hardly anybody was heard meanwhile. Those that do not answer get the other half
+// to refute.
+type rollCall struct {
+	since  member.Time     // members that were heard after this time are present
+	called []member.NodeID // in this batch
+	pings  int             // that each of them has got
+	round  effect.Timer    // stopped unless a roll call is under way
+	rest   effect.Timer    // before the members are counted again
+}
+
+const (
+	// rollBatch bounds the pings in a period. A thousand members take half a minute on a LAN.
+	rollBatch = 128
+	// rollPings is how many pings a member gets, a period apart.
+	rollPings = 4
+	// rollFew is the most members that a node may have heard. More share the probing well enough, and would all ping each other.
+	rollFew = 8
+)
+
+// beginRollCall begins a roll call if few members were heard since one became a suspect.
+func (j *judge) beginRollCall(now member.Time, suspect *entry) {
+	r := &j.rollCall
+	if !r.round.Stopped() || r.rest.Running(now) {
+		return
+	}
+	r.rest.Start(now, j.cfg.Timing.Suspicion)
+	r.since = min(suspect.since, now.Add(-j.cfg.Timing.Suspicion))
+	r.round.Set(now + 1)
+}
+
+// tickRollCall pings the members of a batch, or suspects them and begins the next batch.
+func (j *judge) tickRollCall(now member.Time) {
+	r := &j.rollCall
+	if !r.round.Due(now) {
+		return
+	}
+	if !j.isDeserted(now) {
+		*r = rollCall{rest: r.rest}
+		return
+	}
+	if r.pings == rollPings {
+		j.eachCalled(func(e *entry) { j.suspectAbsent(now, e) })
+		r.called, r.pings = nil, 0
+	}
+	for _, e := range j.table.live {
+		if r.pings == 0 && len(r.called) < rollBatch && j.isAbsent(e) {
+			r.called = append(r.called, e.ID())
+		}
+	}
+	if len(r.called) == 0 {
+		*r = rollCall{rest: r.rest}
+		return
+	}
+	seq := j.send.nextSeq()
+	j.eachCalled(func(e *entry) {
+		j.send.open(e, j.cfg.laneTo(e.ID()))
+		j.send.ping(seq)
+	})
+	r.pings++
+	r.round.Start(now, j.cfg.Timing.ProbePeriod)
+}
+
+// isDeserted reports whether few members are present, and no load or bad link of this node explains that.
+func (j *judge) isDeserted(now member.Time) bool {
+	present := 0
+	for _, e := range j.table.live {
+		if e.heard >= j.rollCall.since {
+			present++
+		}
+	}
+	excused := j.impaired() || j.forming.underway(now) || j.cfg.Congestion.State(now) >= congestion.Delayed
+	return present <= rollFew && !excused
+}
+
+func (j *judge) isAbsent(e *entry) bool {
+	return e != j.table.self && e.state == member.Alive && e.heard < j.rollCall.since
+}
+
+// eachCalled calls visit for the members of the batch that are still absent.
+func (j *judge) eachCalled(visit func(*entry)) {
+	for _, id := range j.rollCall.called {
+		if e, known := j.table.find(id); known && j.isAbsent(e) {
+			visit(e)
+		}
+	}
+}
+
+// suspectAbsent makes a member a suspect for which half of SuspicionMax is over.
+func (j *judge) suspectAbsent(now member.Time, e *entry) {
+	j.accept(now, e, j.table.self.ID())
+	if s := &e.suspicion; s.open() {
+		s.started = min(s.started, j.evidence.connectedTime(now).Add(-j.cfg.Timing.SuspicionMax/2))
+	}
+}

@@ -1,0 +1,138 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// overfill puts all nodes behind one link, and lets some offer three times what it carries.
+func overfill(c *Cluster, origins, size int) (stop func()) {
+	bandwidth := 12_800 * c.Len()
+	c.ShareLink(span(0, c.Len()), Link{Bandwidth: bandwidth, Queue: 500 * time.Millisecond})
+	pause := time.Duration(size*(c.Len()-1)) * time.Second / time.Duration(3*bandwidth)
+	return every(c, pause, func(n int) { call(c, n%origins, size, offerDeadline) })
+}
+
+// onStreams returns a cluster that has found out that its UDP is blocked.
+func onStreams(t *testing.T, nodes int, seed uint64) *Cluster {
+	c, all := formed(t, nodes, seed), span(0, nodes)
+	c.SetLinkFault(all, all, LinkFault{NoUDP: true})
+	c.Run(20 * time.Second)
+	return c
+}
+
+func TestBlockedUDPIsFoundAsQuicklyAfterAFloodAsBefore(t *testing.T) {
+	testsize.Slow(t)
+	all := span(0, 5)
+	for seed := range uint64(3) {
+		for _, senders := range [][]int{all, {1}} {
+			c := formed(t, len(all), seed)
+			stop := overfill(c, 1+int(seed), 800)
+			c.Run(8 * time.Second)
+			stop()
+			c.ShareLink(all, Link{})
+			c.SetLinkFault(senders, all, LinkFault{NoUDP: true})
+			putAndConfirm(c, 1, "k", "v")
+			until(t, c, 3*time.Second, "all show the write", showKey(c, all, "k"))
+		}
+	}
+}
+
+// The larger cluster counts as forming, so its probes open no connections.
+func TestTheFirstMessageWithoutUDPDoesNotWait(t *testing.T) {
+	for _, nodes := range []int{5, 24} {
+		c, all := newCluster(t, Options{Nodes: nodes, Seed: 1, Timing: core.WAN()}), span(0, nodes)
+		c.SetLinkFault(all, all, LinkFault{NoUDP: true})
+		c.StartAll(0)
+		until(t, c, time.Minute, "full views", c.Full)
+		c.Run(3 * time.Second)
+		call(c, 1, 200, 0)
+		until(t, c, 50*time.Millisecond, "all have the message", func() bool { return c.Stats().Delivered == uint64(nodes-1) })
+	}
+}
+
+func TestDatagramsLeaveTheStreamsWhenUDPIsBack(t *testing.T) {
+	c := onStreams(t, 6, 1)
+	every(c, 200*time.Millisecond, func(n int) { call(c, n%6, 200, 0) })
+	c.Run(5 * time.Second)
+	c.Heal()
+	c.Run(5 * time.Second)
+	before := c.Stats().Frames
+	c.Run(5 * time.Second)
+	if frames := c.Stats().Frames - before; frames > 0 {
+		t.Errorf("%d frames", frames)
+	}
+}
+
+func TestASilentHostIsNoticedEarlyInAFlood(t *testing.T) {
+	testsize.Slow(t)
+	for _, tt := range []struct {
+		nodes, size int
+		within      time.Duration
+	}{{5, 4000, 15 * time.Second}, {5, 30_000, 15 * time.Second}, {2, 4000, 33 * time.Second}} {
+		for seed := range uint64(2) {
+			c, last := formed(t, tt.nodes, seed), tt.nodes-1
+			overfill(c, min(3, last), tt.size)
+			c.Run(2 * time.Second)
+			c.Kill(last)
+			until(t, c, tt.within, "all list it as dead", func() bool { return c.All(member.Dead, last) })
+			if n := c.Stats().FalseDeaths; n > 0 {
+				t.Errorf("%+v, seed %d: %d false deaths", tt, seed, n)
+			}
+		}
+	}
+}
+
+func TestAFewSurvivorsDropAllSilentHostsTogether(t *testing.T) {
+	const nodes = 30
+	for left := 1; left <= 3; left++ {
+		c, lost := formed(t, nodes, 1), span(left, nodes)
+		for _, i := range lost {
+			c.Kill(i)
+		}
+		until(t, c, 75*time.Second, "all are dead", func() bool { return c.All(member.Dead, lost...) })
+		if n := c.Stats().FalseDeaths; n > 0 {
+			t.Errorf("%d survivors: %d false deaths", left, n)
+		}
+	}
+}
+
+// The cuts end before, during and after its roll call.
+func TestANodeThatWasCutOffKillsNobodyOnItsReturn(t *testing.T) {
+	testsize.Slow(t)
+	const nodes = 16
+	for _, seconds := range []time.Duration{20, 48, 55, 80} {
+		c := formed(t, nodes, uint64(seconds))
+		c.CutBoth([]int{0}, span(1, nodes))
+		c.Run(seconds * time.Second)
+		c.Heal()
+		until(t, c, 30*time.Second, "full views", func() bool {
+			for i := 2; i < nodes; i++ {
+				if c.StateOf(1, i) == member.Dead {
+					t.Fatalf("after a cut of %d s, n1 lists n%d as dead", seconds, i)
+				}
+			}
+			return c.Full()
+		})
+	}
+}
+
+// Agents stop offering the instances of a suspect.
+func TestWithoutUDPNeitherLossNorAFullLinkMakesASuspect(t *testing.T) {
+	testsize.Slow(t)
+	for name, trouble := range map[string]func(*Cluster){
+		"loss":      func(c *Cluster) { c.SetNetwork(Network{Latency: time.Millisecond, Loss: 0.3}) },
+		"full link": func(c *Cluster) { overfill(c, 3, 4000) },
+	} {
+		c := onStreams(t, 8, 1)
+		trouble(c)
+		c.Run(40 * time.Second)
+		if n := c.Stats().Suspicions; n > 0 {
+			t.Errorf("%s: %d suspicions", name, n)
+		}
+	}
+}
