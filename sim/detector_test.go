@@ -87,6 +87,21 @@ func TestASilentHostIsNoticedEarlyInAFlood(t *testing.T) {
 	}
 }
 
+// The link loses nine packets in ten before any node has measured a queue.
+func TestASuspectThatIsHeardOutlivesASuddenFlood(t *testing.T) {
+	testsize.Large(t)
+	for seed := range uint64(24) {
+		c := formed(t, 3, seed)
+		c.Run(10*time.Second + time.Duration(seed)*137*time.Millisecond)
+		c.ShareLink(span(0, 3), Link{Bandwidth: 12_000, Queue: 500 * time.Millisecond})
+		every(c, 10*time.Millisecond, func(n int) { call(c, n%2, 900, offerDeadline) })
+		c.Run(15 * time.Second)
+		if n := c.Stats().FalseDeaths; n > 0 {
+			t.Errorf("seed %d: %d false deaths", seed, n)
+		}
+	}
+}
+
 func TestAFewSurvivorsDropAllSilentHostsTogether(t *testing.T) {
 	const nodes = 30
 	for left := 1; left <= 3; left++ {

@@ -427,23 +427,6 @@ func TestASilenceThatNoQueueExplainsGetsFewConnections(t *testing.T) {
 	}
 }
 
-func TestAQueueMayOverflowIfDatagramsComeAndNoAnswers(t *testing.T) {
-	for _, comes := range []bool{false, true} {
-		r := newRig()
-		r.now = r.now.Add(5 * time.Second)
-		if comes {
-			r.OnDatagram(r.now)
-		}
-		if got := r.AnswersLost(); got != comes {
-			t.Errorf("datagrams come: %v, but it may overflow: %v", comes, got)
-		}
-		r.answer(1, ms)
-		if r.AnswersLost() {
-			t.Error("it may overflow after a prompt answer")
-		}
-	}
-}
-
 func TestADatagramThatNothingHasOvertakenInAQueueIsNotLost(t *testing.T) {
 	r := newRig()
 	sent := r.now.Add(10 * ms)

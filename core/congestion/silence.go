@@ -45,12 +45,6 @@ func (c *Control) holdsConnections(now member.Time) bool {
 	return c.silence.peers >= 2 && c.silence.came.Sub(since) >= slack/4 && now.Sub(since) < c.cfg.Period
 }
 
-// AnswersLost reports whether datagrams come, and all answers have been lost for several periods. A queue may then be full
-// although no answer is late.
-func (c *Control) AnswersLost() bool {
-	return c.silence.came.Sub(max(c.burst.answered, c.queue.prompt)) >= c.periods(lostPeriods)
-}
-
 // LastDatagram returns when the last datagram came by UDP; 0 if none has.
 func (c *Control) LastDatagram() member.Time { return c.received }
 

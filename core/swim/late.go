@@ -40,6 +40,11 @@ func (a *answers) lateAfter() time.Duration { return a.cfg.Timing.ProbePeriod / 
 // answer in time. If it is busy itself, all answers look late.
 const promptFor = 4
 
+// anyPrompt reports whether some member has lately answered in time.
+func (a *answers) anyPrompt(now member.Time) bool {
+	return now.Sub(a.prompt) < promptFor*a.cfg.Timing.ProbePeriod
+}
+
 // await records that a ping was sent to a member. If a ping is repeated with the same number,
 // the time of the last one counts.
 func (a *answers) await(now member.Time, e *entry, seq wire.Seq) {
@@ -106,7 +111,7 @@ func (a *answers) measure(now member.Time, e *entry, asked member.Time) {
 	case asked < a.resumed: // the delay was this node's own
 	case took < a.lateAfter():
 		a.prompt = now
-	case now.Sub(a.prompt) < promptFor*a.cfg.Timing.ProbePeriod:
+	case a.anyPrompt(now):
 		a.excuse(now, e, 2*took)
 	}
 }

@@ -234,8 +234,8 @@ func (j *judge) mayBeHealing(now member.Time, e *entry) bool {
 //	        SuspicionMax is over              → dead
 //
 // Both times begin with the first accusation. Before a member is declared dead, the suspicion must
-// also have been public for half of Suspicion, so that the member has heard of it. While a queue may
-// be full without showing, only SuspicionMax counts.
+// also have been public for half of Suspicion, so that the member has heard of it. While the member is
+// heard, and nobody answers in time, only SuspicionMax counts.
 func (j *judge) consider(now member.Time, e *entry) {
 	defer j.confirm(now, e)
 	if j.considerRefused(now, e) {
@@ -300,7 +300,7 @@ func (j *judge) considerPublic(now member.Time, e *entry) {
 		s.next = now.Add(t.ProbePeriod)
 	case age < t.SuspicionMax && e.isLate(now):
 		s.next = e.lateUntil
-	case age < t.SuspicionMax && j.cfg.Congestion.AnswersLost(): // a full queue may lose the refutation several times
+	case age < t.SuspicionMax && now.Sub(e.heard) < t.Suspicion && !j.answers.anyPrompt(now): // a full queue may lose the refutation several times
 		s.next = now.Add(t.ProbePeriod)
 	case age < t.Suspicion:
 		s.next = now.Add(t.Suspicion - age)
