@@ -67,7 +67,7 @@ func (w *Broadcaster) publishMetadata(now member.Time) {
 	var delta *wire.Delta
 	generation, version := store.Stamp(self)
 	isRange := b.count > 1 && generation == b.generation && version == b.after+b.count // its receivers verify one signature
-	if b.replaced || isRange && !b.full() {
+	if b.replaced || isRange && !b.full() && w.allNoticeGaps() {
 		delta = store.Delta(self, b.generation, b.after, batchMax)
 	}
 	if state := store.State(self); state != nil { // release 0.4 passes it on, and skips it
@@ -86,6 +86,17 @@ func (w *Broadcaster) publishMetadata(now member.Time) {
 		store.Announce()
 	}
 	b.empty()
+}
+
+// allNoticeGaps reports whether each member asks for the writes that it lacks before a range. Release 0.5, the last
+// without [wire.FeatureSave], does so only after a single write.
+func (w *Broadcaster) allNoticeGaps() bool {
+	for id := range w.swim.Others() {
+		if !w.swim.Supports(id, wire.FeatureSave) {
+			return false
+		}
+	}
+	return true
 }
 
 // takeMetaWrite takes a write of metadata that came in a broadcast of its owner.
