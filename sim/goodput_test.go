@@ -363,3 +363,17 @@ func TestBroadcastOfASimulatedNodeWaitsForAFullLink(t *testing.T) {
 	}
 	lab.AdvanceUntil(time.Minute, "all messages", func() bool { return lab.Stats().Delivered == 600 })
 }
+
+func TestASurgeLetsADatagramOfMessagesPassHoweverTheCallsAreSpaced(t *testing.T) {
+	c := formed(t, 4, 1)
+	c.Run(20 * time.Second)
+	c.SetNetwork(Network{Latency: time.Second})
+	until(t, c, time.Minute, "a fallback", func() bool { return c.Machine(0).Congestion(c.nodes[0].clock.read(c.now)).Fallbacks > 0 })
+	for range 30 {
+		call(c, 0, 1, 0)
+		c.Run(time.Millisecond)
+	}
+	if got := c.Stats().Published; got < 10 || got == 30 {
+		t.Errorf("%d of 30 messages are accepted at once", got)
+	}
+}

@@ -31,7 +31,7 @@ func (ts *turns) Outruns(now member.Time) bool { return ts.Room(now, math.MaxInt
 func (ts *turns) fills(now member.Time, window int) bool {
 	own := &ts.receipts.own
 	switch {
-	case len(ts.sending) > 0: // the links that have had their turn would send the next message alone
+	case len(ts.sending) > 0 && !ts.cfg.Congestion.Cautious(now): // the links that have had their turn would send the next message alone
 		return true
 	case ts.rest.Running(now), ts.cfg.Congestion.Draining(now):
 		return true

@@ -208,7 +208,7 @@ func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 // onRefused narrows the window if resends have used up the savings. Then more is lost than arrives, which is the
 // only sign of overload on a link with a short queue, or behind the buffers of streams.
 func (c *Control) onRefused(now member.Time) {
-	full := c.queuing(now) && 3*c.burst.least >= 2*c.burst.usual // with jitter, some answers wait much less than others
+	full := c.queuing(now) && c.burst.steady()
 	dry := c.State(now) < Congested && !c.unanswered(now)
 	measured := c.queue.late.all && !c.deficit.verdict.Running(now) // behind a long queue the delivery rate decides
 	if (full || dry) && !measured {

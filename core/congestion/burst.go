@@ -56,6 +56,13 @@ func (c *Control) queuing(now member.Time) bool {
 	return c.burst.least >= queueSign && now.Sub(c.burst.answered) < c.cfg.Period
 }
 
+// steady reports whether all answers wait about equally long, as behind a full queue.
+func (b *burst) steady() bool { return 3*b.least >= 2*b.usual }
+
+// jitters reports whether the waits of answers are more likely the jitter of their route than a full queue: they
+// vary much, and are the smaller part of a round trip.
+func (c *Control) jitters() bool { return !c.burst.steady() && 2*c.burst.usual < c.overall.Mean }
+
 // Premature reports whether it is too early to take a datagram for lost, although its timeout has passed. If no peer has
 // answered since it was sent, a queue is more likely than the loss of all. So only a few datagrams are sent again, to
 // probe the paths as in QUIC (RFC 9002 section 6.2.4), until the answers would be late. Nor is a datagram lost while answers

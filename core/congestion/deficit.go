@@ -33,6 +33,8 @@ const (
 	// While answers are late, the network must deliver leastLate percent. A loss of 20 % each way leaves 64. Otherwise
 	// leastPrompt is enough, since random loss is the likelier cause.
 	leastLate, leastPrompt = 55, 40
+	// Chance hardly ever leaves less than leastSevere percent, so what is missing of that counts severeWeight times more.
+	leastSevere, severeWeight = 33, 4
 	// shortfallMax is 30 pieces. With 18, chance reached it about once a minute at 64 percent.
 	shortfallMax = 30 * 100
 	// samplesMin is how many bad samples make a deficit. One or two are also bad if a route changes, or a link drops out.
@@ -56,7 +58,11 @@ func (m *meter) add(s sample, least int, growthMax time.Duration) {
 	if 10*s.delivered < s.sent { // so few acks return that each sample takes seconds
 		weight = shortfallMax / (samplesMin - 1)
 	}
-	m.shortfall = min(max(m.shortfall+min(s.sent*least-100*s.delivered, weight), 0), shortfallMax)
+	missing := s.sent*least - 100*s.delivered
+	if least == leastLate {
+		missing += severeWeight * max(s.sent*leastSevere-100*s.delivered, 0)
+	}
+	m.shortfall = min(max(m.shortfall+min(missing, weight), 0), shortfallMax)
 	m.growth = min(max(m.growth+min(s.growth, growthMax/samplesMin+1), 0), growthMax)
 	m.leaps++
 	if 2*samplesMin*s.growth < growthMax {
@@ -99,7 +105,7 @@ func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
 	}
 	m.add(s, least, c.cfg.Period)
 	shared := m.ackers.all || 2*s.delivered*peers < s.sent // otherwise all other peers may be dead
-	queued := c.queue.possible() || c.queuing(now)
+	queued := c.queue.possible() || (c.queuing(now) && !c.jitters())
 	overflows := m.shortfall == shortfallMax && shared && queued
 	deep := 2*m.rate.trip >= c.periods(3) && m.leaps >= 2 && m.shortfall > 0 // a third sample would take seconds
 	grows := (m.growth == c.cfg.Period || deep) && c.queue.late.all

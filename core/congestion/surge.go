@@ -44,3 +44,8 @@ func (c *Control) noteSurge(now member.Time, delay time.Duration, exact bool) {
 		s.cautious.Start(now, cautiousTrips*delay)
 	}
 }
+
+// Cautious reports whether the window is small for a surge alone. No link is known to be full then, so nothing is gained by full datagrams.
+func (c *Control) Cautious(now member.Time) bool {
+	return c.surge.cautious.Running(now) && !c.deficit.verdict.Running(now)
+}
