@@ -221,6 +221,9 @@ func (m *Machine) SetEpoch(now member.Time, epoch member.Epoch) {
 // is that of the decoder.
 func (m *Machine) Receive(now member.Time, from effect.Peer, t wire.Type, body []byte) error {
 	m.now = now
+	if from.Lane == effect.Stream {
+		defer m.in.Clear() // the decoded message points into the frame, and would keep it in memory
+	}
 	msg, err := m.in.Decode(t, body)
 	if err != nil {
 		return err
