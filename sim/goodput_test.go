@@ -377,3 +377,15 @@ func TestASurgeLetsADatagramOfMessagesPassHoweverTheCallsAreSpaced(t *testing.T)
 		t.Errorf("%d of 30 messages are accepted at once", got)
 	}
 }
+
+func TestHeavyLossWithJitterIsNoOverload(t *testing.T) {
+	testsize.Slow(t)
+	o, origins := newOffering(t, 5), span(0, 3)
+	o.SetNetwork(Network{Latency: 15 * time.Millisecond})
+	o.Run(40 * time.Second)
+	o.SetNetwork(Network{Latency: 15 * time.Millisecond, Jitter: 25 * time.Millisecond, Loss: 0.42})
+	o.offer(origins, 120)
+	if got := o.goodput(origins, 20*time.Second); got < 110 {
+		t.Errorf("%.0f of 120 messages a second pass", got)
+	}
+}

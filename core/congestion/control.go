@@ -82,11 +82,12 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 	overtaken := c.burst.sent > sent
 	copyDetoured := !exact && p.detoured != 0 && sent.Sub(p.detoured) < c.periods(2)
 	detoured := p.detoured >= sent || copyDetoured
+	steeredByStreams := c.deficit.verdict.Running(now) && c.withoutUDP(now)
 	c.burst.noteAnswer(now, sent)
 	switch {
 	case sent < c.pause.resumed: // the delay was this node's own
 		return
-	case detoured && took < c.cfg.Period && !c.deficit.verdict.Running(now): // TCP takes 200 ms to repeat a lost segment, which is no sign of a queue
+	case detoured && took < c.cfg.Period && !steeredByStreams: // TCP takes 200 ms to repeat a lost segment, which is no sign of a queue
 		c.earn(now)
 		return
 	case c.judge(now, p, took):

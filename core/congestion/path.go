@@ -135,7 +135,8 @@ func (c *Control) noteShortest(now member.Time, p *path, took time.Duration) {
 		*r = recent{took, now}
 	}
 	r.shortest, p.shortest = min(r.shortest, took), min(p.shortest, took)
-	if now.Sub(r.since) >= c.periods(recentPeriods) && !c.limited(now) {
+	ownQueue := c.limited(now) && c.queue.recovery.Running(now) // a short one runs empty while the window is small
+	if now.Sub(r.since) >= c.periods(recentPeriods) && !ownQueue {
 		p.shortest = max(p.shortest, min(r.shortest, c.cfg.Timeout))
 		*r = recent{}
 	}
