@@ -43,9 +43,14 @@ type budget struct {
 	unproven       int64       // spent since an answer last earned something
 	earned         member.Time // when that was
 	sizedUntil     member.Time // see SpendCopy
-	dryUntil       member.Time // see overflows
+	dry            member.Time // when a resend was last refused; 0 if none was
 	carried        int         // bytes of this node's broadcasts that have arrived, and have paid for no question yet
 	spent, refused uint64
+}
+
+// ranDry reports whether a resend was refused within some time.
+func (b *budget) ranDry(now member.Time, within time.Duration) bool {
+	return b.dry != 0 && now.Sub(b.dry) < within
 }
 
 // bucket is a token bucket.
@@ -123,7 +128,7 @@ func (c *Control) earn(now member.Time) {
 // overflows reports whether packets are probably lost because a short queue is full: all answers wait, or they usually
 // do and resends have lately used up the savings. Jitter or loss alone is no such sign.
 func (c *Control) overflows(now member.Time) bool {
-	ranDry := c.burst.usual >= queueSign && now < c.budget.dryUntil
+	ranDry := c.burst.usual >= queueSign && c.budget.ranDry(now, c.periods(recoveryPeriods))
 	return c.queuing(now) || ranDry
 }
 
@@ -214,5 +219,5 @@ func (c *Control) onRefused(now member.Time) {
 	if (full || dry) && !measured {
 		c.shrink(now)
 	}
-	c.budget.dryUntil = now.Add(c.periods(recoveryPeriods))
+	c.budget.dry = now
 }

@@ -173,3 +173,49 @@ func TestABackoffDoublesUpToItsBound(t *testing.T) {
 		t.Errorf("a long first wait becomes %v", got)
 	}
 }
+
+func TestASevereDeficitShowsInFewSamples(t *testing.T) {
+	for delivered, want := range map[int]bool{1: true, 4: false} {
+		var m meter
+		for range samplesMin {
+			m.add(sample{sent: 10, delivered: delivered}, leastLate, time.Second)
+		}
+		if got := m.shortfall == shortfallMax; got != want {
+			t.Errorf("%d of 10 pieces arrive: the shortfall is %d", delivered, m.shortfall)
+		}
+	}
+}
+
+func TestLossIsADeficitBehindAShortQueueButNotWithJitter(t *testing.T) {
+	for jitter, deficit := range map[time.Duration]bool{0: true, 60 * ms: false} {
+		r, dice := newRig(), rand.New(rand.NewPCG(3, 4))
+		r.probe(time.Minute, 90*ms)
+		r.flow(5*time.Second, func(at time.Duration, _ byte) time.Duration {
+			if at > time.Second && dice.IntN(100) < 70 {
+				return 0
+			}
+			return 102*ms + jitter*(at/(5*ms)%3)/2
+		})
+		if got := r.Status(r.now).Fallbacks > 0; got != deficit {
+			t.Errorf("a jitter of %v: a deficit is found: %v", jitter, got)
+		}
+	}
+}
+
+func TestTheWindowGrowsOnlyWhenResendsAreNoLongerRefused(t *testing.T) {
+	r := newRig()
+	r.flow(3*time.Second, lossy(300*ms, 80))
+	r.flow(time.Second, phases(ms))
+	small := r.Window(r.now, 512)
+	for range 8 {
+		r.onRefused(r.now)
+		r.flow(500*ms, phases(ms))
+	}
+	if got := r.Window(r.now, 512); got > small {
+		t.Errorf("the window has grown from %d to %d", small, got)
+	}
+	r.flow(6*time.Second, phases(ms))
+	if got := r.Window(r.now, 512); got != 512 {
+		t.Errorf("the window stays at %d", got)
+	}
+}

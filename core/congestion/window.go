@@ -41,8 +41,13 @@ func (c *Control) shrink(now member.Time) {
 	}
 }
 
-// grow doubles the window as often as is due.
+// grow doubles the window as often as is due. Behind a short queue answers are prompt although it overflows, so after a
+// deficit the time does not count in which more is lost than the budget repeats.
 func (c *Control) grow(now member.Time) {
+	loses := c.deficit.verdict.Running(now) && c.budget.ranDry(now, c.cfg.Period) && !c.jitters()
+	if loses && c.halvings(now) > 0 {
+		c.window.resized = max(c.window.resized, now.Add(-shrinkEvery))
+	}
 	if steps := int(now.Sub(c.window.resized) / growEvery); c.window.halvings > 0 && steps > 0 {
 		c.window = window{max(c.halvings(now)-steps, 0), now}
 	}
