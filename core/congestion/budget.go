@@ -132,12 +132,12 @@ func (c *Control) overflows(now member.Time) bool {
 	return c.queuing(now) || ranDry
 }
 
-// Repaired notes that a pull has brought a message. That pays for the next pull, unless the node is congested.
+// Repaired notes that a pull has brought a message. That pays for the next pull, unless the node is overloaded.
 func (c *Control) Repaired(now member.Time) {
 	switch state := c.State(now); {
 	case state < Delayed:
 		c.earn(now)
-	case state == Delayed:
+	case state < Overloaded:
 		c.purse(now, true).tokens++
 	}
 }
