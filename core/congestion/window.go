@@ -44,7 +44,8 @@ func (c *Control) shrink(now member.Time) {
 // grow doubles the window as often as is due. Behind a short queue answers are prompt although it overflows, so after a
 // deficit the time does not count in which more is lost than the budget repeats.
 func (c *Control) grow(now member.Time) {
-	loses := c.deficit.verdict.Running(now) && c.budget.ranDry(now, c.cfg.Period) && !c.jitters()
+	measured := c.deficit.verdict.Running(now) && now.Sub(c.deficit.cut) < c.periods(unansweredPeriods) // random loss must not keep it small
+	loses := measured && c.budget.ranDry(now, c.cfg.Period) && !c.jitters()
 	if loses && c.halvings(now) > 0 {
 		c.window.resized = max(c.window.resized, now.Add(-shrinkEvery))
 	}
