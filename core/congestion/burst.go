@@ -60,8 +60,8 @@ func (c *Control) queuing(now member.Time) bool {
 func (b *burst) steady() bool { return 3*b.least >= 2*b.usual }
 
 // jitters reports whether the waits of answers are more likely the jitter of their route than a full queue: they
-// vary much, and are the smaller part of a round trip.
-func (c *Control) jitters() bool { return !c.burst.steady() && 2*c.burst.usual < c.overall.Mean }
+// vary much, and the route itself takes a quarter of a round trip or more.
+func (c *Control) jitters() bool { return !c.burst.steady() && 4*c.burst.usual < 3*c.overall.Mean }
 
 // Premature reports whether it is too early to take a datagram for lost, although its timeout has passed. If no peer has
 // answered since it was sent, a queue is more likely than the loss of all. So only a few datagrams are sent again, to
