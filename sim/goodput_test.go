@@ -307,6 +307,24 @@ func TestNoMessageExpiresOnItsWay(t *testing.T) {
 	}
 }
 
+func TestCallsThatWaitAreNotAllAcceptedWhenUDPIsBlocked(t *testing.T) {
+	testsize.Slow(t)
+	c, all := formed(t, 5, 1), span(0, 5)
+	c.Run(10 * time.Second)
+	c.ShareLink(all, Link{Bandwidth: 62_500, Queue: 400 * time.Millisecond})
+	stop := every(c, 16*time.Millisecond, func(int) { call(c, 0, 800, 20*time.Second) })
+	c.Run(25 * time.Second)
+	stop()
+	before := c.Stats().Published
+	c.SetLinkFault(all, all, LinkFault{NoUDP: true})
+	c.Run(20 * time.Second)
+	const fit = 20 * 62_500 / (4 * 800)
+	if got := c.Stats().Published - before; got > fit {
+		t.Errorf("%d calls are accepted, and the link carries %d", got, fit)
+	}
+	until(t, c, time.Minute, "all arrive", func() bool { return c.Stats().Delivered == 4*c.Stats().Published })
+}
+
 // frameLoss loses the frames to the last of three nodes while it is set.
 type frameLoss bool
 

@@ -42,6 +42,7 @@ type repair struct {
 	brought int         // broadcasts that have come since the last pull
 	most    int         // that a pull may ask for; see resize
 	tries   int         // pulls in a row without any broadcast
+	live    member.Time // when the origin was last found live; see awaits
 	noRoom  bool        // the last new broadcast in chunks was refused, since there was no room
 
 	// dropped is the last number that a peer says it no longer keeps; 0 if there is none.

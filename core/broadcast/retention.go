@@ -17,7 +17,7 @@ const (
 	// keptWindows is for how many times Timing.Window a message is kept at most. In an hour, the narrowest link
 	// that is supported carries all that a node may have in flight.
 	keptWindows = 60
-	// orphanWindows is for how many of them a message is waited for whose origin is gone, and so cannot say that it is lost.
+	// orphanWindows is for how many of them a message is waited for after its origin has gone, which then cannot say that it is lost.
 	orphanWindows = 3
 )
 
@@ -56,12 +56,15 @@ func (w *window) expiry(born member.Time) member.Time {
 
 // awaits reports whether this node goes on waiting for broadcasts of an origin that it has known of since a time.
 func (rp *repairs) awaits(now member.Time, o *origin, since member.Time) bool {
-	age := now.Sub(since)
-	if rp.liveOrigin(o) == nil {
-		return now < rp.window.expiry(since) && age < orphanWindows*rp.cfg.Timing.Window
+	if o.repair == nil { // an earlier mark was the last
+		return false
 	}
+	if rp.liveOrigin(o) == nil {
+		return now < rp.window.expiry(since) && now.Sub(max(since, o.repair.live)) < orphanWindows*rp.cfg.Timing.Window
+	}
+	o.repair.live = now
 	if rp.cfg.Congestion.State(now) >= congestion.Delayed {
-		rp.window.onUnderWay(now, age, false)
+		rp.window.onUnderWay(now, now.Sub(since), false)
 	}
 	return now < rp.window.expiry(since)
 }
