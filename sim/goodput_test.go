@@ -325,11 +325,24 @@ func TestCallsThatWaitAreNotAllAcceptedWhenUDPIsBlocked(t *testing.T) {
 	until(t, c, time.Minute, "all arrive", func() bool { return c.Stats().Delivered == 4*c.Stats().Published })
 }
 
-// frameLoss loses the frames to the last of three nodes while it is set.
+// frameLoss loses the frames to node 1 while it is set.
 type frameLoss bool
 
 func (f *frameLoss) Meddle(_, to int, p *core.Packet) Fate {
-	return Fate{Lost: bool(*f) && to == 2 && p.Lane == core.Stream}
+	return Fate{Lost: bool(*f) && to == 1 && p.Lane == core.Stream}
+}
+
+func TestALostChunkIsSoonRepeatedWithoutUDP(t *testing.T) {
+	loss, both := new(frameLoss), span(0, 2)
+	c := newCluster(t, Options{Nodes: 2, Seed: 1, Meddle: loss})
+	c.StartAll(0)
+	c.SetLinkFault(both, both, LinkFault{NoUDP: true})
+	c.Run(30 * time.Second)
+	*loss = true
+	call(c, 0, 10_000, 0)
+	c.Run(10 * time.Millisecond)
+	*loss = false
+	until(t, c, 3*time.Second, "it arrives", func() bool { return c.Stats().Delivered == 1 })
 }
 
 func TestALostChunkIsRepairedWhileAnOverloadLasts(t *testing.T) {
@@ -343,7 +356,7 @@ func TestALostChunkIsRepairedWhileAnOverloadLasts(t *testing.T) {
 	c.StartAll(0)
 	c.Run(15 * time.Second)
 	c.ShareLink(span(0, 3), Link{Bandwidth: 16_000, Queue: 500 * time.Millisecond})
-	every(c, 30*time.Millisecond, func(n int) { call(c, n%2, 800, offerDeadline) })
+	every(c, 30*time.Millisecond, func(n int) { call(c, n%2*2, 800, offerDeadline) })
 	c.Run(20 * time.Second)
 	*loss = true
 	c.Step(0, &core.Publish{Topic: "large", Payload: make([]byte, 30_000), Insist: true})

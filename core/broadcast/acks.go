@@ -133,6 +133,9 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 		return
 	}
 	if which == wire.LaneBulk {
+		if tr.isBacklogged() {
+			tr.links.window.onAwaited(now, p.broadcast)
+		}
 		tr.relieve(now, l, p)
 		if p = lane.at(n); now < p.sent.Add(tr.links.patience(l, which, p)) {
 			tr.links.await(now, l, which, p)

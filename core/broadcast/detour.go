@@ -50,7 +50,7 @@ func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece)
 // awaitChunkAck is awaitDetour for a chunk. Its ack takes a stream, too, so it is lost only with the connection. An answer to
 // something later shows that.
 func (tr *tree) awaitChunkAck(now member.Time, lane *lane, p *piece) bool {
-	overtaken := tr.cfg.Congestion.NewestAnswered() > p.sent.Add(bulkTimeoutMin) && !tr.isBacklogged()
+	overtaken := tr.cfg.Congestion.Overtaken(p.sent) && !tr.isBacklogged()
 	waits := !tr.cfg.Batched && !overtaken && lane.mayHold(now, p, tr.cfg.Timing.Window/2)
 	if waits {
 		tr.links.setDue(lane, p, now.Add(bulkTimeoutMin))

@@ -108,12 +108,19 @@ func (g *giver) chunk(b *broadcast, i int) {
 	case g.isOnItsWay(b, i), g.takeBack(b, i), g.hasBetterWay():
 	case g.chunks == 0 || len(g.l.repairs) >= repairsMax:
 		g.drops[dropPull]++
-	case !g.cfg.Congestion.SpendCopy(g.now, len(b.chunk(i))):
+	case g.isDetourFull(), !g.cfg.Congestion.SpendCopy(g.now, len(b.chunk(i))):
 		g.trickle(b, i)
 	default:
 		g.chunks--
 		g.l.queueRepair(b, i)
 	}
+}
+
+// isDetourFull reports whether chunks take seconds to a peer without UDP. No datagram measures that queue, and the peer's
+// pulls have waited in it, too.
+func (g *giver) isDetourFull() bool {
+	detoured := g.cfg.Congestion.Detoured(g.l.peer.ID, g.now.Add(-g.cfg.Timing.Window))
+	return detoured && !g.cfg.Batched && g.l.lanes[wire.LaneBulk].delay(g.now) >= bulkTimeoutMax
 }
 
 // trickle sends a chunk that the budget does not pay for, if it is long overdue. The chunk takes the lane, so the next one waits

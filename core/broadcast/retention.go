@@ -17,8 +17,8 @@ const (
 	// keptWindows is for how many times Timing.Window a message is kept at most. In an hour, the narrowest link
 	// that is supported carries all that a node may have in flight.
 	keptWindows = 60
-	// orphanWindows is for how many of them a message is waited for after its origin has gone, which then cannot say that it is lost.
-	orphanWindows = 3
+	// pauseWindows is for how many of them a transfer may stand still at most, or its origin be gone.
+	pauseWindows = 3
 )
 
 // onUnderWay notes that a message of some age has yet to reach a member, and reports whether that puts off the expiry.
@@ -28,8 +28,9 @@ func (w *window) onUnderWay(now member.Time, age time.Duration, slow bool) bool 
 		return false
 	}
 	heldUp := slow || w.awaited.Running(now) || w.cfg.Congestion.State(now) != congestion.Open
-	if heldUp {
-		w.awaited.Start(now, w.cfg.Timing.Window)
+	if heldUp { // the longer a transfer has taken, the longer are the pauses in it
+		pause := min(max(2*age, w.cfg.Timing.Window), pauseWindows*w.cfg.Timing.Window)
+		w.awaited.Set(max(w.awaited.End(), now.Add(pause)))
 	}
 	return heldUp
 }
@@ -60,7 +61,7 @@ func (rp *repairs) awaits(now member.Time, o *origin, since member.Time) bool {
 		return false
 	}
 	if rp.liveOrigin(o) == nil {
-		return now < rp.window.expiry(since) && now.Sub(max(since, o.repair.live)) < orphanWindows*rp.cfg.Timing.Window
+		return now < rp.window.expiry(since) && now.Sub(max(since, o.repair.live)) < pauseWindows*rp.cfg.Timing.Window
 	}
 	o.repair.live = now
 	if rp.cfg.Congestion.State(now) >= congestion.Delayed {

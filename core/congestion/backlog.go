@@ -15,7 +15,8 @@ type backlog struct {
 	proven       member.Time   // when that came, or datagrams were last late
 	since, until member.Time
 
-	last answer // on any stream
+	last   answer      // on any stream
+	passed member.Time // when the last ping was sent that a stream has answered promptly
 }
 
 // silentPeriods is for how long streams that give no answer at all prolong a backlog. After that they may be broken.
@@ -98,4 +99,9 @@ func (c *Control) OnDetourBacklog(now member.Time, waited time.Duration) {
 	c.onDeficit(now, min(waited, c.cfg.Period))
 	c.becomeDelayed(now)
 	c.collapse(now)
+}
+
+// Overtaken reports whether something that was sent after a time has been answered, on either lane.
+func (c *Control) Overtaken(sent member.Time) bool {
+	return max(c.burst.newest, c.backlog.passed) > sent
 }

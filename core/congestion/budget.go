@@ -132,12 +132,12 @@ func (c *Control) overflows(now member.Time) bool {
 	return c.queuing(now) || ranDry
 }
 
-// Repaired notes that a pull has brought a message. That pays for the next pull, unless the node is overloaded.
+// Repaired notes that a pull has brought a message. That pays for the next pull, unless the node is congested and its answers are late.
 func (c *Control) Repaired(now member.Time) {
 	switch state := c.State(now); {
 	case state < Delayed:
 		c.earn(now)
-	case state < Overloaded:
+	case state == Delayed, state == Congested && !c.queue.late.all:
 		c.purse(now, true).tokens++
 	}
 }

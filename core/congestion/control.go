@@ -135,6 +135,7 @@ func (c *Control) OnStreamAnswer(now, sent member.Time) (prompt bool) {
 	const trips = 3 // of TCP, TLS and the ping
 	prompt = !c.queue.delayed.Running(now) && !c.pause.unanswered(now) && now.Sub(sent) < 2*slack+trips*c.overall.Timeout()
 	if prompt {
+		c.backlog.passed = sent
 		c.queue.prompt, c.budget.unproven, c.silence = now, 0, silence{}
 		saved := c.purse(now, false) // without UDP each probe needs a connection, which is useful work then
 		saved.tokens = max(saved.tokens, min(saved.tokens+prices[Dial].cost, reserve))
