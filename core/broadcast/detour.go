@@ -51,8 +51,9 @@ func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece)
 // something later shows that.
 func (tr *tree) awaitChunkAck(now member.Time, lane *lane, p *piece) bool {
 	overtaken := tr.cfg.Congestion.Overtaken(p.sent) && !tr.isBacklogged()
-	waits := !tr.cfg.Batched && !overtaken && lane.mayHold(now, p, tr.cfg.Timing.Window/2)
+	waits := !tr.cfg.Batched && !overtaken && lane.mayHold(now, p, pauseWindows*tr.cfg.Timing.Window)
 	if waits {
+		tr.links.window.onAwaited(now, p.broadcast)
 		tr.links.setDue(lane, p, now.Add(bulkTimeoutMin))
 	}
 	return waits
