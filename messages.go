@@ -98,7 +98,7 @@ var (
 // [Config.DataDir], may not get it at all.
 //
 // While the network is congested, Broadcast waits for earlier messages of this node, as a write on TCP does.
-// In a burst of large messages, it also waits until the first ones have shown what the link carries.
+// An accepted message is kept for longer than a minute if a full link needs that.
 // Of several calls the newest goes first. After half of the time until the deadline of the context, the message is
 // taken if only little waits to be sent. Otherwise the call waits on, and may fail with the error of the context.
 //

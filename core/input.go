@@ -157,7 +157,7 @@ type Publish struct {
 	Payload []byte
 	Ordered bool
 	Filter  broadcast.Filter
-	Insist  bool // the caller cannot wait, so the message is taken even if [Machine.Full] holds
+	Insist  bool // the caller cannot wait, so the message is taken even if there is no [Machine.Room]
 	Seq     uint64
 	Live    int
 	Self    bool
