@@ -332,6 +332,22 @@ func (f *frameLoss) Meddle(_, to int, p *core.Packet) Fate {
 	return Fate{Lost: bool(*f) && to == 1 && p.Lane == core.Stream}
 }
 
+func TestABurstOutlastsTheLossOfItsFirstFrames(t *testing.T) {
+	testsize.Slow(t)
+	loss := new(frameLoss)
+	c := newCluster(t, Options{Nodes: 2, Seed: 14, Meddle: loss})
+	c.StartAll(0)
+	c.Run(30 * time.Second)
+	c.ShareLink(span(0, 2), Link{Bandwidth: 20_000, Queue: 400 * time.Millisecond})
+	*loss = true
+	for range 75 {
+		call(c, 0, 20_000, 0)
+	}
+	c.Run(10 * time.Millisecond)
+	*loss = false
+	until(t, c, 4*time.Minute, "all arrive", func() bool { return c.Stats().Delivered == 75 })
+}
+
 func TestALostChunkIsSoonRepeatedWithoutUDP(t *testing.T) {
 	loss, both := new(frameLoss), span(0, 2)
 	c := newCluster(t, Options{Nodes: 2, Seed: 1, Meddle: loss})

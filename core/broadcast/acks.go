@@ -211,7 +211,8 @@ func (tr *tree) withhold(now member.Time, l *link, which wire.Lane, p *piece) {
 	waited := now.Sub(p.sent)
 	spanWaits := which == wire.LaneBulk && p.holdsUp() && !p.early && p.tries >= delegateTries && waited < tr.cfg.Timing.Window/2
 	lane := &l.lanes[which]
-	inStream := which == wire.LaneBulk && !tr.cfg.Batched && lane.mayHold(now, p, tr.cfg.Timing.Window)
+	queued := which == wire.LaneBulk && tr.cfg.Congestion.QueueDelay(now) > 0 // on an idle link, it was lost with its connection
+	inStream := queued && !tr.cfg.Batched && lane.mayHold(now, p, tr.cfg.Timing.Window)
 	if !spanWaits && !inStream && (p.kind == relayPiece || (p.kind != directPiece && waited >= withholdMax)) {
 		p.tries++
 	}

@@ -44,6 +44,9 @@ func (rp *repairs) offered(now member.Time, o *origin, a ad) {
 		return
 	}
 	r.advertise(now, a)
+	if a.from.peer.ID == o.id && !rp.cfg.Batched {
+		r.offer.Start(now, rp.cfg.Timing.Window/2)
+	}
 	if a.floor > o.base {
 		r.noLongerKept(now, a.floor)
 	}

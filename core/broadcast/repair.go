@@ -36,14 +36,15 @@ type repair struct {
 	count   int
 	ads     [4]ad // the first adCount are in use: peers that have missing broadcasts
 	adCount int
-	turn    int         // which peer to ask next
-	retry   member.Time // earliest time of the next pull; one is under way until then
-	asked   int         // broadcasts that were asked for and have not come
-	brought int         // broadcasts that have come since the last pull
-	most    int         // that a pull may ask for; see resize
-	tries   int         // pulls in a row without any broadcast
-	live    member.Time // when the origin was last found live; see awaits
-	noRoom  bool        // the last new broadcast in chunks was refused, since there was no room
+	turn    int          // which peer to ask next
+	retry   member.Time  // earliest time of the next pull; one is under way until then
+	asked   int          // broadcasts that were asked for and have not come
+	brought int          // broadcasts that have come since the last pull
+	most    int          // that a pull may ask for; see resize
+	tries   int          // pulls in a row without any broadcast
+	live    member.Time  // when the origin was last found live; see awaits
+	offer   effect.Timer // the origin has lately said that it keeps them
+	noRoom  bool         // the last new broadcast in chunks was refused, since there was no room
 
 	// dropped is the last number that a peer says it no longer keeps; 0 if there is none.
 	// Broadcasts up to it are given up at dropAt, if they have not come from another peer by then.

@@ -67,5 +67,9 @@ func (rp *repairs) awaits(now member.Time, o *origin, since member.Time) bool {
 	if rp.cfg.Congestion.State(now) >= congestion.Delayed {
 		rp.window.onUnderWay(now, now.Sub(since), false)
 	}
-	return now < rp.window.expiry(since)
+	until := rp.window.expiry(since)
+	if o.repair.offer.Running(now) { // that is no progress, or the two would keep each other waiting
+		until = until.Add((pauseWindows - 1) * rp.cfg.Timing.Window)
+	}
+	return now < until
 }
