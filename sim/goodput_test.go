@@ -288,10 +288,11 @@ func TestNoMessageExpiresOnItsWay(t *testing.T) {
 		nodes, origins, calls, size, bandwidth int
 		noUDP                                  bool
 	}{
-		"one message":    {2, 1, 1, 800_000, 8000, false},
-		"all at once":    {5, 5, 5, 200_000, 40_000, false},
-		"small messages": {5, 3, 1500, 800, 40_000, false},
-		"without UDP":    {2, 1, 20, 100_000, 20_000, true},
+		"one message":        {2, 1, 1, 800_000, 8000, false},
+		"all at once":        {5, 5, 5, 200_000, 40_000, false},
+		"small messages":     {5, 3, 1500, 800, 40_000, false},
+		"without UDP":        {2, 1, 20, 100_000, 20_000, true},
+		"the narrowest link": {2, 1, 12, 50_000, 4000, true},
 	} {
 		c, all := formed(t, tt.nodes, 1), span(0, tt.nodes)
 		c.SetLinkFault(all, all, LinkFault{NoUDP: tt.noUDP})
