@@ -186,7 +186,7 @@ func (s *Sender) Receive(now member.Time, from member.NodeID, m *wire.Flow) (tak
 // resize sets the size of the next batch from the time that the last one took.
 func (t *transfer) resize(elapsed time.Duration) {
 	isFull := t.size >= t.room || (t.left > 0 && 3*t.size >= 2*t.room) // large values seldom fill it exactly
-	if !isFull { // its time says more about the round trip than about the speed
+	if !isFull {                                                       // its time says more about the round trip than about the speed
 		return
 	}
 	fits := int64(t.size) * int64(max(batchTime, batchTrips*t.trip)) / int64(elapsed)

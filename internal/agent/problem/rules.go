@@ -263,7 +263,7 @@ func overloaded(s *Sight) finding {
 	if s.Overloaded == 0 {
 		return finding{}
 	}
-	return finding{"this agent is overloaded, and sends less: " + s.OverloadCause, s.Now.Add(-s.Overloaded)}
+	return finding{"this agent is overloaded, and uses only plain gossip: " + s.OverloadCause, s.Now.Add(-s.Overloaded)}
 }
 
 // slow leaves out an agent that is cut off, whose probes all fail, and one that is listed as overloaded, which says more.
