@@ -57,7 +57,9 @@ func (m *Machine) Heard(now member.Time, id member.NodeID) {
 	if !known || e.state != member.Left {
 		m.evidence.onHeard(now)
 	}
-	if known && e.suspicion.open() && m.cfg.Congestion.State(now) >= congestion.Delayed { // the queue may lose its answers
+	// A queue may lose its answers, but not for ever. Unlike a frame, a datagram does not show that its sender receives anything.
+	if known && e.suspicion.open() && m.cfg.Congestion.State(now) >= congestion.Delayed &&
+		(e.state != member.Suspect || elapsed(now, e.since) < m.cfg.Timing.SuspicionMax/2) {
 		m.judge.heardThroughQueue(now, e)
 	}
 	m.relays.confirmAlive(id)
