@@ -75,14 +75,10 @@ func TestAStateWithItsChangesIsTheLastState(t *testing.T) {
 		if err != nil || !slices.EqualFunc(collect(got), n.records(), bytes.Equal) {
 			t.Fatalf("step %d: the recovered state differs, error %v", i, err)
 		}
-		got, err = Consume(slices.Clone(disk))
-		if err != nil || !slices.EqualFunc(collect(got), n.records(), bytes.Equal) {
-			t.Fatalf("step %d: the consumed state differs, error %v", i, err)
-		}
 	}
 }
 
-func TestConsumeSalvagesWhatRecoverRefuses(t *testing.T) {
+func TestConsumeSalvagesDamagedRecords(t *testing.T) {
 	r := newRig(1)
 	n := r.nodes[0]
 	for i := range 80 {

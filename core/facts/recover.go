@@ -10,23 +10,15 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// Recover applies changes to a state. records are those of a [State], followed by those of each
-// later call of [Store.Changes]. It returns the records of the last state, for [Config.State]. After
-// the error [ErrDamaged], call [Salvage].
-func Recover(records [][]byte) (iter.Seq[[]byte], error) {
-	if !slices.ContainsFunc(records, isChanges) {
-		return slices.Values(records), readState(slices.Values(records), checkRange)
-	}
-	r := newReplay()
-	if err := r.recover(slices.Clone(records)); err != nil {
-		return nil, err
-	}
-	st := r.State()
-	return st.Records(), nil
-}
+// Recover is [Consume] for a caller that keeps the records.
+func Recover(records [][]byte) (iter.Seq[[]byte], error) { return Consume(slices.Clone(records)) }
 
-// Consume is [Recover] for a caller that gives up the records. They are freed as the result is read, which is possible
-// once, so a store and its records are never both in memory. With [ErrDamaged] it returns what [Salvage] would.
+// Consume applies changes to a state. records are those of a [State], followed by those of each
+// later call of [Store.Changes]. It returns the records of the last state, for [Config.State]. With
+// the error [ErrDamaged], it returns what [Salvage] would.
+//
+// The result can be read once. The records are cleared as they are used, so that they and the store are never
+// both in memory.
 func Consume(records [][]byte) (iter.Seq[[]byte], error) {
 	if !slices.ContainsFunc(records, isChanges) && readState(slices.Values(records), checkRange) == nil {
 		return drain(records), nil
