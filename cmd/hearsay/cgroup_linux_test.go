@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
 )
 
@@ -56,17 +57,22 @@ func memoryCgroup(t *testing.T, limit int) string {
 			t.Error(err)
 		}
 	})
-	for _, file := range []string{dir + "/memory.max", dir + "/memory.limit_in_bytes"} {
+	set := func(name string, bytes int) (exists bool) {
+		file := filepath.Join(dir, name)
 		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
-			continue
+			return false
 		}
-		if err := os.WriteFile(file, fmt.Append(nil, limit), 0o600); err != nil {
+		if err := os.WriteFile(file, fmt.Append(nil, bytes), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		return dir
+		return true
 	}
-	t.Fatalf("%s has no memory controller", dir)
-	return ""
+	if !set("memory.max", limit) && !set("memory.limit_in_bytes", limit) {
+		t.Fatalf("%s has no memory controller", dir)
+	}
+	set("memory.swap.max", 0)
+	set("memory.memsw.limit_in_bytes", limit)
+	return dir
 }
 
 // limitedAgent runs alone in a cgroup.
@@ -79,31 +85,19 @@ type limitedAgent struct {
 func (a limitedAgent) start() (stop func(os.Signal)) {
 	cmd := exec.CommandContext(a.t.Context(), "sh", "-c", `unset GOGC GOMEMLIMIT; echo $$ >"$0/cgroup.procs" && exec hearsay "$@"`, a.cgroup,
 		"agent", "--secret", a.dir+"/secret", "--data", a.dir+"/data", "--bind", "127.0.0.1:0", "--http", a.http, "--dns", "off", "--log-level", "warn")
-	cmd.Stderr = a.t.Output()
-	if err := cmd.Start(); err != nil {
+	p, _, err := launch.Agent(a.t.Context(), cmd)
+	if err != nil {
 		a.t.Fatal(err)
 	}
-	ended := make(chan struct{})
-	go func() {
-		_ = cmd.Wait() // it ends by a signal
-		close(ended)
-	}()
-	a.t.Cleanup(func() { <-ended })
-	for tick, patience := time.Tick(100*time.Millisecond), time.After(2*time.Minute); ; {
-		if _, err := a.request(http.MethodGet, "/readyz", ""); err == nil {
-			return func(s os.Signal) {
-				_ = cmd.Process.Signal(s) // it has just answered
-				<-ended
-			}
-		}
-		select {
-		case <-tick:
-		case <-ended:
-			a.t.Fatalf("the agent has ended: %v", cmd.ProcessState)
-		case <-patience:
-			a.t.Fatal("the agent is not ready")
-		}
+	a.t.Cleanup(p.Kill)
+	err = launch.Await(a.t.Context(), 2*time.Minute, 100*time.Millisecond, func() error {
+		_, err := a.request(http.MethodGet, "/readyz", "")
+		return err
+	})
+	if err != nil {
+		a.t.Fatalf("%v\n%s", err, p.Tail())
 	}
+	return p.Stop
 }
 
 // request returns the size of a successful response.
