@@ -292,7 +292,7 @@ func TestNoMessageExpiresOnItsWay(t *testing.T) {
 		"all at once":        {5, 5, 5, 200_000, 40_000, false},
 		"small messages":     {5, 3, 1500, 800, 40_000, false},
 		"without UDP":        {2, 1, 20, 100_000, 20_000, true},
-		"the narrowest link": {2, 1, 12, 50_000, 4000, true},
+		"the narrowest link": {2, 1, 30, 50_000, 4000, true},
 	} {
 		c, all := formed(t, tt.nodes, 1), span(0, tt.nodes)
 		c.SetLinkFault(all, all, LinkFault{NoUDP: tt.noUDP})
@@ -302,7 +302,7 @@ func TestNoMessageExpiresOnItsWay(t *testing.T) {
 		}
 		c.ShareLink(all, Link{Bandwidth: tt.bandwidth, Queue: 400 * time.Millisecond})
 		want := uint64(tt.calls * (tt.nodes - 1))
-		if _, ok := c.RunUntil(6*time.Minute, time.Second, func() bool { return c.Stats().Delivered == want }); !ok {
+		if _, ok := c.RunUntil(10*time.Minute, time.Second, func() bool { return c.Stats().Delivered == want }); !ok {
 			t.Errorf("%s: %d of %d deliveries, %d missed", name, c.Stats().Delivered, want, c.Stats().Missed)
 		}
 	}

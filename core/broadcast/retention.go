@@ -28,9 +28,8 @@ func (w *window) onUnderWay(now member.Time, age time.Duration, slow bool) bool 
 		return false
 	}
 	heldUp := slow || w.awaited.Running(now) || w.cfg.Congestion.State(now) != congestion.Open
-	if heldUp { // the longer a transfer has taken, the longer are the pauses in it
-		pause := min(max(2*age, w.cfg.Timing.Window), pauseWindows*w.cfg.Timing.Window)
-		w.awaited.Set(max(w.awaited.End(), now.Add(pause)))
+	if heldUp {
+		w.awaited.Start(now, w.cfg.Timing.Window)
 	}
 	return heldUp
 }
