@@ -25,12 +25,8 @@ type doubt struct {
 	reused bool        // there was a rollback
 }
 
-const (
-	// readBackMax bounds the bytes of a read-back, which has one write at least.
-	readBackMax = 16 << 10
-	// doubtYoung is too short for the members to replace a write and forget it without its writer.
-	doubtYoung = time.Minute
-)
+// doubtYoung is too short for the members to replace a write and forget it without its writer.
+const doubtYoung = time.Minute
 
 func (d *doubt) isOpen() bool { return d.After < d.To }
 
@@ -107,11 +103,11 @@ func (e *Entry) contradicts(it *wire.Item) bool {
 }
 
 // sample returns the first writes in doubt. Reused dots begin among them, unless the snapshot was taken in a burst.
-func (d *doubt) sample() wire.Run {
+func (d *doubt) sample(bytesMax int) wire.Run {
 	sample, bytes := wire.Run{After: d.After, To: d.After + 1}, 0
 	for e := range d.origin.log.from(d.After + 1) {
 		bytes += len(e.text) + entryCost
-		if bytes > readBackMax || e.seq > d.To {
+		if bytes > bytesMax || e.seq > d.To {
 			break
 		}
 		sample.To = e.seq
@@ -161,7 +157,8 @@ func (s *Store) RolledBack() bool {
 func (s *Store) DoubtsEarlierEpoch() bool { return len(s.own.doubts) > 1 }
 
 // ReadBack asks a peer for the first writes in doubt, by a vector that leaves them out. Every release answers that.
-func (s *Store) ReadBack(to effect.Peer) {
+// It asks for up to bytesMax, and for one write at least.
+func (s *Store) ReadBack(to effect.Peer, bytesMax int) {
 	for i := range s.own.doubts {
 		d := &s.own.doubts[i]
 		if !d.isOpen() {
@@ -169,7 +166,7 @@ func (s *Store) ReadBack(to effect.Peer) {
 		}
 		d.asked = d.To
 		known := d.origin.known
-		d.origin.known = known.without(nil, runs{d.sample()})
+		d.origin.known = known.without(nil, runs{d.sample(bytesMax)})
 		s.exchange.sendVector(to, false, 1<<d.origin.ref.Slice())
 		d.origin.known = known
 	}

@@ -178,5 +178,9 @@ func (w *Broadcaster) readBack(now member.Time) {
 	}
 	at, _ := slices.BinarySearchFunc(live, v.witness, member.NodeID.Compare)
 	v.witness = live[(at+1)%len(live)]
-	w.facts.ReadBack(w.peer(live[at%len(live)]))
+	bytes := burstMax
+	if w.Backlogged() { // the link is full
+		bytes = windowMin
+	}
+	w.facts.ReadBack(w.peer(live[at%len(live)]), bytes)
 }
