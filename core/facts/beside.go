@@ -16,8 +16,9 @@ import (
 //
 // There are two slots, so that a second slow writer takes up only one.
 type beside struct {
-	slots [2]besideSlot
-	pause effect.Timer // between any two questions
+	slots    [2]besideSlot
+	pause    effect.Timer // between any two questions
+	arriving uint64       // the slice of the origin of the last large range, as a bit set
 }
 
 type besideSlot struct {
@@ -49,7 +50,11 @@ func (x *exchange) askBeside(now member.Time, peer effect.Peer) {
 	}
 	b.slots[free] = besideSlot{peer: peer.ID, state: besideAsked}
 	b.pause.Start(now, max(2*exchangeEvery, x.cfg.Rest(now)))
-	x.sendVector(peer, false, allSlices)
+	covered := allSlices
+	if b.slots[1-free].rest.Running(now) { // this node may be the slow one, and would get a third copy
+		covered &^= b.arriving
+	}
+	x.sendVector(peer, false, covered)
 }
 
 // onFlow measures a large answer. Its sender repeats the announcement every second.

@@ -32,6 +32,7 @@ func (s *Store) Receive(now member.Time, from effect.Peer, t wire.Type, body []b
 		var m wire.Range
 		if err = m.Decode(body); err == nil {
 			if len(body) >= bulk {
+				s.exchange.beside.arriving = 1 << wire.RefOf(m.Origin, m.Epoch).Slice()
 				s.readers.hold(now, from.ID)
 			}
 			s.onRange(now, from, &m)
