@@ -18,7 +18,8 @@ type headroom struct {
 	trip     time.Duration // the round trip that was expected of the train
 	shortest time.Duration // the shortest one that was known; less than trip if the route seems to have grown
 	jitter   time.Duration
-	tested   bool // the present backlog has had its train
+	tested   bool         // the present backlog has had its train
+	hold     effect.Timer // runs until the train is answered. Batches wait meanwhile, since their size depends on it.
 
 	test uint64 // number of the broadcast that is the last probe, or ends the train; 0 once it is answered
 	sent member.Time
@@ -68,6 +69,7 @@ func (h *headroom) beginTrain(now member.Time, shortest time.Duration, recent *c
 		h.trip = max(shortest, recent.Mean)
 	}
 	h.valid.Start(now, windowValid)
+	h.hold.Start(now, reviewEvery)
 }
 
 // probeDue returns when to send the next probe.
@@ -87,11 +89,17 @@ func (h *headroom) onSent(now member.Time, broadcast uint64) {
 		h.bytes = 0
 		broadcast = 0
 	}
+	if broadcast == 0 {
+		h.hold.Stop()
+	}
 	h.test, h.sent = broadcast, now
 }
 
 // onReceipt takes the first answer to a train or a probe.
 func (h *headroom) onReceipt(now member.Time, e *effect.Event) {
+	if e.Seq == h.test && (e.Count > 1 || e.Done) {
+		h.hold.Stop()
+	}
 	if e.Seq != h.test || e.Count < 2 {
 		return
 	}

@@ -172,6 +172,8 @@ func (w *Broadcaster) nextBatch(now member.Time) (entries []*facts.Entry, bytes 
 	switch {
 	case w.Backlogged() && !window.isWide(now) && window.trip.drain.Due(now):
 		return nil, 0, len(window.flights) == 0
+	case window.headroom.hold.Running(now) && !window.open:
+		return nil, 0, false
 	case window.takesWhole(now, backlog.bytes):
 		return backlog.entries, backlog.bytes, true
 	}

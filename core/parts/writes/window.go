@@ -167,7 +167,7 @@ func (w *window) overdueAt() member.Time {
 
 // deadline returns when tick has something to do.
 func (w *window) deadline() member.Time {
-	at := member.Never
+	at := w.headroom.hold.Deadline()
 	for i := range w.flights {
 		at = min(at, w.flights[i].end.Deadline())
 	}
@@ -176,6 +176,9 @@ func (w *window) deadline() member.Time {
 
 // tick ends the flights whose time is over.
 func (w *window) tick(now member.Time) {
+	if w.headroom.hold.Due(now) {
+		w.headroom.hold.Stop()
+	}
 	w.flights = slices.DeleteFunc(w.flights, func(f flight) bool {
 		switch {
 		case !f.end.Due(now):
