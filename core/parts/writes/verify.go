@@ -12,11 +12,12 @@ import (
 // verifier shows the store that the dots of this node's writes were new; see core/facts/rollback.go. As a rule that costs nothing: if
 // each broadcast so far was new to some member, no rollback has undone one. Otherwise the writes are read back.
 type verifier struct {
-	fresh      uint64      // the broadcasts up to this one need no further proof
-	ahead      []uint64    // later ones that were new to some member, in order
-	batches    []sentBatch // whose writes are not verified, in order
-	suspicious bool        // there is a sign of a rollback, so only a read-back counts
-	metadata   uint64      // the last broadcast of metadata, until a member has acknowledged it
+	fresh      uint64       // the broadcasts up to this one need no further proof
+	ahead      []uint64     // later ones that were new to some member, in order
+	batches    []sentBatch  // whose writes are not verified, in order
+	suspicious bool         // there is a sign of a rollback, so only a read-back counts
+	metadata   uint64       // the last broadcast of metadata, until a member has acknowledged it
+	renewed    effect.Timer // since the metadata was last published anew; a lost ack can cause that, too
 	// watched is a batch that most members have yet to count. Any broadcast is new to a member that has restarted, so the others may object.
 	watched sentBatch
 	agreed  uint64 // the last broadcast that most members have counted
@@ -33,6 +34,7 @@ type sentBatch struct{ broadcast, after, upTo uint64 }
 const (
 	// followedMax bounds both lists. What drops out is verified with a later batch, or by a read-back.
 	followedMax      = 512
+	renewPause       = time.Minute
 	readBackPauseMax = 16 * time.Second
 )
 
@@ -98,7 +100,8 @@ func (w *Broadcaster) onAck(now member.Time, from member.NodeID, broadcast uint6
 	if broadcast == v.metadata {
 		v.metadata = 0
 		// Its versions may be reused, too. But behind a queue, it has more likely come after it was given up.
-		if !fresh && w.control.State(now) < congestion.Delayed {
+		if !fresh && !v.renewed.Running(now) && w.control.State(now) < congestion.Delayed {
+			v.renewed.Start(now, renewPause)
 			w.metadata.Renew()
 		}
 	}
