@@ -122,7 +122,7 @@ func (w *Broadcaster) onReceipt(now member.Time, e *effect.Event) {
 	}
 	switch {
 	case e.Seq != v.watched.broadcast:
-	case byMost, e.Done && e.Count == 1:
+	case byMost, e.Done && e.Count == 1, e.Done && e.Count == e.Total-1: // a single silent member is no sign
 		v.watched = sentBatch{}
 	case e.Done:
 		w.distrust(now)
