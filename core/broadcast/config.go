@@ -89,8 +89,8 @@ type Config struct {
 	// Laggards returns the members, ordered by ID, that must not delay the receipt of a broadcast that is published
 	// now. They get it from this node itself, and are in no delegate's span. The slice is kept. Laggards may be nil.
 	Laggards func() []member.NodeID
-	// Sums reports whether a member's reports say who was counted; see [wire.Mark]. Nil means that none do.
-	Sums func(member.NodeID) bool
+	// Sums says that reports tell who was counted; see [wire.Mark]. It must be the same at all members.
+	Sums bool
 
 	// Named returns the live members, other than this node, that have one of the given names. The
 	// second result is false if a name has a wildcard, or belongs to no live member. If Named is

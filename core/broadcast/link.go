@@ -191,7 +191,7 @@ const runMax = 1 << 15
 // report queues a report for a delegated relay: how many members of its span have the broadcast.
 func (ls *links) report(relay arrival, reached int, sum uint32) {
 	l := relay.from
-	if ls.cfg.Sums == nil || !ls.cfg.Sums(l.peer.ID) {
+	if !ls.cfg.Sums {
 		sum = 0
 	}
 	ls.wake(l, ls.cfg.Timing.AckDelay)

@@ -29,19 +29,17 @@ type receipts struct {
 // roll is the other live members of one version, as reports sum them up.
 type roll struct {
 	version uint64
-	read    bool
-	summed  bool // the reports of all of them have sums
+	summed  bool // false without [Config.Sums]
 	sum     uint32
 }
 
 // rollCall returns the roll of the present members.
 func (rc *receipts) rollCall() roll {
-	if v := rc.cfg.Members.Version(); rc.cfg.Sums != nil && (!rc.roll.read || rc.roll.version != v) {
-		rc.roll = roll{version: v, read: true, summed: true}
+	if v := rc.cfg.Members.Version(); rc.cfg.Sums && (!rc.roll.summed || rc.roll.version != v) {
+		rc.roll = roll{version: v, summed: true}
 		for _, c := range rc.cfg.Members.Live() {
 			if c.ID != rc.cfg.ID {
 				rc.roll.sum += wire.Mark(c.ID)
-				rc.roll.summed = rc.roll.summed && rc.cfg.Sums(c.ID)
 			}
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-func withSums(c *Config) { c.Sums = func(member.NodeID) bool { return true } }
+func withSums(c *Config) { c.Sums = true }
 
 // For some of the pairs both members are in one span, and only the sum tells them apart.
 func TestAnUnknownMemberDoesNotStandInForOneThatLacksABroadcast(t *testing.T) {
@@ -26,12 +26,11 @@ func TestAnUnknownMemberDoesNotStandInForOneThatLacksABroadcast(t *testing.T) {
 	}
 }
 
-// Members of the last release report no sums.
 func TestALaggardDelaysNoReceipt(t *testing.T) {
 	const nodes = 30
 	for laggard := 1; laggard < nodes; laggard++ {
 		w := newWorld(t, nodes, 1, func(c *Config) {
-			c.Sums = func(id member.NodeID) bool { return laggard%2 == 0 || id != idOf(0) && id != idOf(7) }
+			c.Sums = laggard%2 == 0
 			c.Laggards = func() []member.NodeID { return []member.NodeID{idOf(laggard)} }
 		})
 		w.acquainted(2 * time.Millisecond)

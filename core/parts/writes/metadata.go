@@ -70,7 +70,7 @@ func (w *Broadcaster) publishMetadata(now member.Time) {
 	if b.replaced || isRange && !b.full() && w.allNoticeGaps() {
 		delta = store.Delta(self, b.generation, b.after, batchMax)
 	}
-	if state := store.State(self); state != nil { // release 0.4 passes it on, and skips it
+	if state := store.State(self); state != nil {
 		if delta != nil && delta.To == delta.Latest {
 			state.Delta, b.content = *delta, append([]byte(nil), b.head...)
 		}

@@ -95,7 +95,7 @@ func New(now member.Time, cfg Config) *Broadcaster {
 	b.Batched = true
 	b.Acked = w.onAck
 	b.PayloadMax -= markSize
-	b.Sums = func(id member.NodeID) bool { return w.swim.Supports(id, wire.FeatureReportSum) }
+	b.Sums = true
 	b.Superseded = func(now member.Time) bool {
 		_, coming := w.facts.Coming(now)
 		return coming > 0

@@ -30,6 +30,7 @@ const wakeMin = 300 * time.Millisecond
 // noteData notes that data is sent on a link, and asks the peer to keep the link if it was needed after a pause.
 func (l *link) noteData(peer member.NodeID) {
 	s := l.pool
+	l.carried = time.Now()
 	pause, again := s.history.Note(member.Time(time.Since(s.began)), peer)
 	if !again || pause < idleDialled || !l.reserve(reuse.After(pause)) {
 		return
@@ -57,6 +58,7 @@ func (l *link) reserve(d time.Duration) bool {
 			return false
 		}
 		s.reserved++
+		l.carried = time.Now()
 	}
 	l.keepFor = max(l.keepFor, d)
 	return true
@@ -67,7 +69,7 @@ func (l *link) mayRest() bool { return l.kept && !l.writing && l.arriving.IsZero
 
 func (l *link) becomeResting() {
 	l.state = resting
-	l.timer.Reset(l.keepFor)
+	l.timer.Reset(time.Until(l.carried.Add(l.idleAfter + l.keepFor)))
 }
 
 // becomeWaking tests a resting link. to is where to dial if that fails.

@@ -261,3 +261,24 @@ func TestKeptStreamsAreBoundedAtBothEnds(t *testing.T) {
 		h[0].want(t, peers, 2*peers+1, 1)
 	})
 }
+
+func TestAntiEntropyProlongsNoKeptStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := hosts(t, 2)
+		h[0].send(1, data(1), 10*time.Second)
+		h[0].send(1, data(1), 10*time.Second)
+		h[0].send(1, wire.Append(nil, &wire.Vector{}), 20*time.Second)
+		h[0].send(1, wire.Append(nil, &wire.Vector{}), 20*time.Second)
+		h[1].want(t, 4, 2, 0)
+	})
+}
+
+func TestADiallerOutwaitsItsPeerAfterALargeFrame(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := hosts(t, 2)
+		h[0].send(1, data(2*chunkSize), idleAccepted-time.Second)
+		h[0].want(t, 0, 1, 1)
+		time.Sleep(2 * time.Second)
+		h[0].want(t, 0, 1, 0)
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
+	"github.com/hearsay-gossip/hearsay/internal/reuse"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -37,9 +38,11 @@ type link struct {
 
 	arriving   time.Time // when the incomplete frame began to arrive, or was last reported; zero between frames
 	progressed time.Time // when a slow frame last advanced
+	wroteLarge time.Time // when the dialler last wrote a frame that may turn out to be slow
 
 	state     linkState
 	keepFor   time.Duration // how long it may rest; 0: this end does not keep it
+	carried   time.Time     // when it last carried data, or was first kept
 	kept      bool          // both ends keep it
 	handshake time.Duration // how long it took to open
 	fallback  destination   // while it is waking
@@ -129,6 +132,13 @@ func (l *link) close() (lost int) {
 	s.queued -= l.queue.bytes()
 	l.queue = queue{}
 	return lost
+}
+
+// onData notes that messages or writes have arrived.
+func (l *link) onData() {
+	l.pool.mu.Lock()
+	defer l.pool.mu.Unlock()
+	l.carried = l.used
 }
 
 // moved notes that bytes were written.
@@ -241,6 +251,9 @@ func (l *link) nextFrames() (f outFrame, count int) {
 	f, count = l.queue.popRun()
 	l.unanswered = false
 	l.touch()
+	if l.dialled && f.size() > chunkSize {
+		l.wroteLarge = l.used
+	}
 	s.queued -= f.size()
 	return f, count
 }
@@ -269,6 +282,9 @@ func (l *link) read() error {
 		if s, ok := parseSignal(payload); ok {
 			l.onSignal(s)
 			continue
+		}
+		if reuse.IsData(payload) {
+			l.onData()
 		}
 		l.pool.framesReceived.Add(1)
 		if !l.deliver(Frame{l.peer, l.addr, payload}) {
