@@ -15,7 +15,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/opinion"
 	"github.com/hearsay-gossip/hearsay/core/parts/clocks"
-	"github.com/hearsay-gossip/hearsay/core/publishers"
 	"github.com/hearsay-gossip/hearsay/core/sorted"
 	"github.com/hearsay-gossip/hearsay/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -382,4 +381,4 @@ func (m *Machine) Overdue(now Time) bool { return m.swim.Overdue(now) }
 func (m *Machine) Outruns(now Time) bool { return m.messages.Outruns(now) }
 
 // Room returns which publishers may send a message of some size now.
-func (m *Machine) Room(now Time, size int) publishers.Room { return m.messages.Room(now, size) }
+func (m *Machine) Room(now Time, size int) congestion.Room { return m.messages.Room(now, size) }

@@ -1,31 +1,32 @@
 package broadcast
 
 import (
-	"math"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/publishers"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // Room returns which publishers may send a message of some size now. Those that cannot wait are the only exception.
-func (ts *turns) Room(now member.Time, size int) publishers.Room {
+func (ts *turns) Room(now member.Time, size int) congestion.Room {
 	window := ts.cfg.Congestion.Window(now, smallWindow)
 	switch {
 	case window == smallWindow && size <= ts.cfg.PayloadMax: // large messages may only have slow receivers
-		return publishers.ForAll
+		return congestion.ForAll
 	case ts.chunksWait(now, window), ts.receipts.exceedsAllowance(now):
-		return publishers.ForNone
+		return congestion.ForNone
 	case window == smallWindow, !ts.fills(now, window):
-		return publishers.ForAll
+		return congestion.ForAll
 	case ts.receipts.own.bytes < max(2*window, ts.spare(now)): // it waits for one round of the window at most
-		return publishers.ForUrgent
+		return congestion.ForUrgent
 	}
-	return publishers.ForNone
+	return congestion.ForNone
 }
 
 // Outruns reports whether a publisher of a message of any size should wait.
-func (ts *turns) Outruns(now member.Time) bool { return ts.Room(now, math.MaxInt) != publishers.ForAll }
+func (ts *turns) Outruns(now member.Time) bool {
+	return ts.Room(now, ts.cfg.PayloadMax+1) != congestion.ForAll
+}
 
 // fills reports whether a further message would wait in this node for a window that has shrunk.
 func (ts *turns) fills(now member.Time, window int) bool {

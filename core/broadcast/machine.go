@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
-	"github.com/hearsay-gossip/hearsay/core/publishers"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -122,7 +122,7 @@ func (m *Machine) Publish(now member.Time, msg *Message) (seq uint64, live int, 
 	if seq, live, sent, err := m.directs.publishTo(msg); sent {
 		return seq, live, err
 	}
-	if !msg.Insist && m.Room(now, len(msg.Payload)) == publishers.ForNone {
+	if !msg.Insist && m.Room(now, len(msg.Payload)) == congestion.ForNone {
 		return 0, 0, fmt.Errorf("the network is congested: %w", ErrBackpressure)
 	}
 	c := wire.Content{Ordered: msg.Ordered}

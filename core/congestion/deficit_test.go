@@ -194,7 +194,7 @@ func TestLossIsADeficitBehindAShortQueueButNotWithJitter(t *testing.T) {
 			if at > time.Second && dice.IntN(100) < 70 {
 				return 0
 			}
-			return 102*ms + jitter*(at/(5*ms)%3)/2
+			return 102*ms + []time.Duration{0, jitter / 2, jitter}[at/(5*ms)%3]
 		})
 		if got := r.Status(r.now).Fallbacks > 0; got != deficit {
 			t.Errorf("a jitter of %v: a deficit is found: %v", jitter, got)

@@ -20,7 +20,7 @@
 //
 // The files, in reading order:
 //
-//   - state.go, window.go and budget.go: what callers ask for.
+//   - state.go, room.go, window.go and budget.go: what callers ask for.
 //   - path.go and queue.go: the round trips to each peer, and whether all are late.
 //   - rate.go, deficit.go and surge.go: the evidence, and the verdict that lets delay steer the window.
 //   - drain.go: the test that ends a wrong verdict.

@@ -6,23 +6,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
-)
-
-// Room says which calls a node has room for.
-type Room uint8
-
-// The kinds of room.
-const (
-	ForAll    Room = iota // a message is sent at once
-	ForUrgent             // it would wait a little in the node, which is better than to miss a deadline
-	ForNone
 )
 
 // Node is the machine that sends the messages.
 type Node interface {
 	// Room returns the room for a message of some size. A larger one never has more.
-	Room(now member.Time, size int) Room
+	Room(now member.Time, size int) congestion.Room
 }
 
 // Call is a call of Broadcast.
@@ -72,7 +63,7 @@ const (
 // Add publishes a call at once, or keeps it. It reports false if too much waits already.
 func (q *Queue) Add(now member.Time, n Node, c *Call) bool {
 	q.Admit(now, n) // or a stream of new calls would take all room
-	if n.Room(now, c.Size) == ForAll {
+	if n.Room(now, c.Size) == congestion.ForAll {
 		c.Publish()
 		return true
 	}
@@ -113,7 +104,7 @@ func (q *Queue) Deadline(now member.Time, n Node) member.Time {
 	if len(q.waiting) == 0 {
 		return member.Never
 	}
-	return [...]member.Time{ForAll: now, ForUrgent: q.urgent, ForNone: member.Never}[n.Room(now, q.smallest)]
+	return [...]member.Time{congestion.ForAll: now, congestion.ForUrgent: q.urgent, congestion.ForNone: member.Never}[n.Room(now, q.smallest)]
 }
 
 // Admit publishes the calls whose turn it is.
@@ -127,7 +118,7 @@ func (q *Queue) Admit(now member.Time, n Node) {
 		if i < 0 {
 			break
 		}
-		q.oldestWent = !q.oldestWent && now.Sub(q.waiting[0].since) >= patience && n.Room(now, q.waiting[0].Size) != ForNone
+		q.oldestWent = !q.oldestWent && now.Sub(q.waiting[0].since) >= patience && n.Room(now, q.waiting[0].Size) != congestion.ForNone
 		if q.oldestWent {
 			i = 0
 		}
@@ -139,13 +130,13 @@ func (q *Queue) Admit(now member.Time, n Node) {
 // newestDue returns the index of the newest call for which the node has room; -1 if there is none.
 func (q *Queue) newestDue(now member.Time, n Node) int {
 	most := n.Room(now, q.smallest)
-	if most == ForNone {
+	if most == congestion.ForNone {
 		return -1
 	}
 	for i, c := range slices.Backward(q.waiting) {
-		needs := ForAll
+		needs := congestion.ForAll
 		if now >= c.urgentAt() {
-			needs = ForUrgent
+			needs = congestion.ForUrgent
 		}
 		if most <= needs && n.Room(now, c.Size) <= needs {
 			return i

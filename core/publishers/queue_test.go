@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -15,14 +16,14 @@ type node struct {
 	published   []int
 }
 
-func (n *node) Room(_ member.Time, size int) Room {
+func (n *node) Room(_ member.Time, size int) congestion.Room {
 	switch {
 	case size < n.small, len(n.published) < n.room:
-		return ForAll
+		return congestion.ForAll
 	case len(n.published) < n.room+n.spare:
-		return ForUrgent
+		return congestion.ForUrgent
 	}
-	return ForNone
+	return congestion.ForNone
 }
 
 func (n *node) call(number int, timeout time.Duration) *Call {
