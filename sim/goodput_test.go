@@ -437,3 +437,16 @@ func TestHeavyLossWithJitterIsNoOverload(t *testing.T) {
 		t.Errorf("%.0f of 120 messages a second pass", got)
 	}
 }
+
+// Each sender loses only a few pieces a second, and the queue has stopped growing before it has three samples.
+func TestALoadJustAboveTheCapacityOfADeepQueueIsSlowedDown(t *testing.T) {
+	for _, rate := range []float64{10, 10.5, 11, 11.5, 12, 13} {
+		o, origins := newOffering(t, 6), span(0, 6)
+		o.ShareLink(origins, Link{Bandwidth: 192 * 125, Queue: 600 * time.Millisecond})
+		o.offer(origins, rate)
+		o.Run(10 * time.Second)
+		if got := o.goodput(origins, 10*time.Second); got < 8 {
+			t.Errorf("%.1f of %v messages a second arrive in time", got, rate)
+		}
+	}
+}

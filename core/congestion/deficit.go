@@ -33,6 +33,9 @@ const (
 	// While answers are late, the network must deliver leastLate percent. A loss of 20 % each way leaves 64. Otherwise
 	// leastPrompt is enough, since random loss is the likelier cause.
 	leastLate, leastPrompt = 55, 40
+	// Behind a new delay of a probe period it must deliver leastDeep, and what is missing counts deepWeight times.
+	// A load just above the capacity keeps such a queue full, while each of many senders loses only a few pieces.
+	leastDeep, deepWeight = 80, 8
 	// Chance hardly ever leaves less than leastSevere percent, so what is missing of that counts severeWeight times more.
 	leastSevere, severeWeight = 33, 4
 	// shortfallMax is 30 pieces. With 18, chance reached it about once a minute at 64 percent.
@@ -59,8 +62,11 @@ func (m *meter) add(s sample, least int, growthMax time.Duration) {
 		weight = shortfallMax / (samplesMin - 1)
 	}
 	missing := s.sent*least - 100*s.delivered
-	if least == leastLate {
+	switch least {
+	case leastLate:
 		missing += severeWeight * max(s.sent*leastSevere-100*s.delivered, 0)
+	case leastDeep:
+		missing *= deepWeight
 	}
 	m.shortfall = min(max(m.shortfall+min(missing, weight), 0), shortfallMax)
 	m.growth = min(max(m.growth+min(s.growth, growthMax/samplesMin+1), 0), growthMax)
@@ -99,11 +105,7 @@ func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
 	if ack.Lane == wire.LaneBulk && c.deficit.verdict.Running(now) && ack.Sent < c.deficit.cut { // a backlog from before is no news (RFC 9002 section 7.3.2)
 		return
 	}
-	least := leastPrompt
-	if c.queue.late.all {
-		least = leastLate
-	}
-	m.add(s, least, c.cfg.Period)
+	m.add(s, c.leastDelivered(now), c.cfg.Period)
 	shared := m.ackers.all || 2*s.delivered*peers < s.sent // otherwise all other peers may be dead
 	queued := c.queue.possible() || (c.queuing(now) && !c.jitters())
 	overflows := m.shortfall == shortfallMax && shared && queued
@@ -114,6 +116,22 @@ func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
 		c.deficit.notify.Start(now, c.periods(notifyPeriods))
 		c.onDeficit(now, min(m.rate.trip, c.overall.Timeout())) // probes do not wait in the buffers of streams
 	}
+}
+
+// leastDelivered returns how many percent the network must deliver. The longer the delay, the likelier is a loss that of a full queue.
+func (c *Control) leastDelivered(now member.Time) int {
+	switch {
+	case !c.queue.late.all:
+		return leastPrompt
+	case c.overall.Mean < c.cfg.Period, c.queue.lateFor(now) < 2*c.overall.Mean: // the samples may still be those of the change
+		return leastLate
+	}
+	return leastDeep
+}
+
+// onlyDelays reports whether the network delivers what is sent, after less than half a probe period.
+func (c *Control) onlyDelays(now member.Time) bool {
+	return !c.deficit.verdict.Running(now) && c.deficit.datagrams.shortfall == 0 && 2*c.overall.Timeout() < c.cfg.Period
 }
 
 // Notifies reports whether datagrams should tell their receivers that this node has just measured a deficit. Where many

@@ -65,8 +65,9 @@ func TestOnlyADeficitShrinksTheWindow(t *testing.T) {
 			}
 			return 0
 		}, false},
-		"a queue that overflows": {lossy(300*ms, 60), true},
-		"a queue that grows":     {func(at time.Duration, _ byte) time.Duration { return ms + at/5 }, true},
+		"a queue that overflows":         {lossy(300*ms, 60), true},
+		"a deep queue that loses little": {lossy(1200*ms, 30), true},
+		"a queue that grows":             {func(at time.Duration, _ byte) time.Duration { return ms + at/5 }, true},
 	} {
 		r := newRig()
 		r.flow(10*time.Second, tt.fate)
@@ -86,6 +87,16 @@ func TestTheDetectorRestsOnlyWhileTheEvidenceIsFresh(t *testing.T) {
 	r.flow(5*time.Second, phases(300*ms))
 	if r.State(r.now) != Congested || r.Notifies(r.now) {
 		t.Errorf("the state is %d while all answers come, late", r.State(r.now))
+	}
+}
+
+func TestAWriterMayAskWhoHasItsWritesOnARouteThatOnlyDelays(t *testing.T) {
+	for trip, want := range map[time.Duration]bool{250 * ms: true, 800 * ms: false} {
+		r := newRig()
+		r.flow(5*time.Second, phases(ms, trip))
+		if got := r.Spend(r.now, Question); got != want || r.State(r.now) != Delayed {
+			t.Errorf("a round trip of %v: question %t in state %d", trip, got, r.State(r.now))
+		}
 	}
 }
 

@@ -87,6 +87,7 @@ func (c *Control) ProbeRTT(now member.Time) (id member.NodeID, ping bool) {
 	}
 	if due && !c.Draining(now) && !c.deficit.fresh.Running(now) {
 		d.before = c.overall.Mean
+		d.pinged = now.Add(d.before / 4) // an earlier ping would find the queue still full, and take room from messages
 		d.postpone(now)
 		d.timeout.Start(d.empty, 2*d.before+c.periods(2))
 	}
