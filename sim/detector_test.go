@@ -120,10 +120,10 @@ func TestAFewSurvivorsDropAllSilentHostsTogether(t *testing.T) {
 func TestANodeThatWasCutOffKillsNobodyOnItsReturn(t *testing.T) {
 	testsize.Slow(t)
 	const nodes = 16
-	for _, seconds := range []time.Duration{20, 48, 55, 80} {
+	for _, seconds := range []int{20, 48, 55, 80} {
 		c := formed(t, nodes, uint64(seconds))
 		c.CutBoth([]int{0}, span(1, nodes))
-		c.Run(seconds * time.Second)
+		c.Run(time.Duration(seconds) * time.Second)
 		c.Heal()
 		until(t, c, 30*time.Second, "full views", func() bool {
 			for i := 2; i < nodes; i++ {
