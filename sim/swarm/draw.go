@@ -41,7 +41,7 @@ func Draw(seed Seed, limits Limits) *Schedule {
 	if starting(seed) {
 		return drawKind(seed, limits, (*drawing).firstStarts)
 	}
-	if losesHolders(seed) {
+	if losesHolders(seed) && !limits.Services {
 		return drawKind(seed, limits, (*drawing).lostHolders)
 	}
 	return drawKind(seed, limits, (*drawing).failures)
