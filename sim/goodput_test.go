@@ -450,3 +450,18 @@ func TestALoadJustAboveTheCapacityOfADeepQueueIsSlowedDown(t *testing.T) {
 		}
 	}
 }
+
+func TestAStuckMessageHoldsBackNoOtherOnAnIdleLink(t *testing.T) {
+	loss := new(frameLoss)
+	c := newCluster(t, Options{Nodes: 2, Seed: 1, Meddle: loss})
+	c.StartAll(0)
+	c.Run(30 * time.Second)
+	*loss = true
+	call(c, 0, 500_000, 0)
+	c.Run(2100 * time.Millisecond)
+	accepted := false
+	c.offerCall(0, &publishers.Call{Size: 500_000, Publish: func() { accepted = true }})
+	if !accepted || c.Stats().Delivered > 0 {
+		t.Errorf("accepted: %t, after %d deliveries", accepted, c.Stats().Delivered)
+	}
+}

@@ -13,7 +13,7 @@ func (ts *turns) Room(now member.Time, size int) congestion.Room {
 	switch {
 	case window == smallWindow && size <= ts.cfg.PayloadMax: // large messages may only have slow receivers
 		return congestion.ForAll
-	case ts.chunksWait(now, window), ts.receipts.exceedsAllowance(now):
+	case !ts.linkIdles(now) && (ts.chunksWait(now, window) || ts.receipts.exceedsAllowance(now)):
 		return congestion.ForNone
 	case window == smallWindow, !ts.fills(now, window):
 		return congestion.ForAll
@@ -49,6 +49,12 @@ func (ts *turns) spare(now member.Time) int {
 		return ts.cfg.PayloadMax
 	}
 	return ts.cfg.PayloadMax / 2
+}
+
+// linkIdles reports whether neither acks of chunks nor a queue show large messages under way. One that is still spreading
+// then waits for a member that has failed, and to hold back the next one gains nothing.
+func (ts *turns) linkIdles(now member.Time) bool {
+	return now.Sub(ts.links.pace.last) >= narrowAfter && ts.cfg.Congestion.Unqueued(now)
 }
 
 // spreadMax is how long a large message may take to reach most members before publishers wait for it.

@@ -56,6 +56,11 @@ func (c *Control) queuing(now member.Time) bool {
 	return c.burst.least >= queueSign && now.Sub(c.burst.answered) < c.cfg.Period
 }
 
+// Unqueued reports whether the last answer is recent, and has passed no queue.
+func (c *Control) Unqueued(now member.Time) bool {
+	return c.burst.queued < queueSign && now.Sub(c.burst.answered) < c.periods(2)
+}
+
 // steady reports whether all answers wait about equally long, as behind a full queue.
 func (b *burst) steady() bool { return 3*b.least >= 2*b.usual }
 
