@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20270101073844-33810d511318
+	github.com/hearsay-gossip/hearsay v0.0.0-20270101105044-c1f29d00eedf
 	google.golang.org/grpc v1.63.2
 )
 

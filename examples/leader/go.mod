@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20270101073844-33810d511318
+	github.com/hearsay-gossip/hearsay v0.0.0-20270101105044-c1f29d00eedf
 )
 
 require (
