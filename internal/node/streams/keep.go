@@ -19,7 +19,7 @@ type linkState uint8
 
 const (
 	active  linkState = iota
-	resting           // it is idle and kept
+	resting           // it is idle, and still needed
 	waking            // frames wait for the answer to a signal
 )
 
@@ -64,12 +64,22 @@ func (l *link) reserve(d time.Duration) bool {
 	return true
 }
 
-// mayRest reports whether a silent link is kept, and does not hang in a frame.
-func (l *link) mayRest() bool { return l.kept && !l.writing && l.arriving.IsZero() }
+// mayRest reports whether a silent link is still needed, and does not hang in a frame.
+func (l *link) mayRest() bool { return l.restTime() > 0 && !l.writing && l.arriving.IsZero() }
+
+// restTime returns for how long a link is kept, or may have a large frame in the system's buffer. A report of
+// progress to a closed socket would discard that. A peer that has the whole frame closes the link sooner.
+func (l *link) restTime() time.Duration {
+	left := time.Until(l.wroteLarge.Add(stallMax))
+	if l.kept {
+		left = max(left, time.Until(l.carried.Add(l.idleAfter+l.keepFor)))
+	}
+	return left
+}
 
 func (l *link) becomeResting() {
 	l.state = resting
-	l.timer.Reset(time.Until(l.carried.Add(l.idleAfter + l.keepFor)))
+	l.timer.Reset(l.restTime())
 }
 
 // becomeWaking tests a resting link. to is where to dial if that fails.

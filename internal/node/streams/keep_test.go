@@ -282,3 +282,14 @@ func TestADiallerOutwaitsItsPeerAfterALargeFrame(t *testing.T) {
 		h[0].want(t, 0, 1, 0)
 	})
 }
+
+func TestAStreamThatOutlivesALargeFrameIsUsedAgainButNotKept(t *testing.T) {
+	for _, pause := range []time.Duration{idleAccepted - time.Second, idleAccepted + time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			h := hosts(t, 2)
+			h[0].send(1, data(2*chunkSize), pause)
+			h[0].send(1, wire.Append(nil, &wire.Vector{}), time.Minute)
+			h[1].want(t, 2, 1+uint64(pause/idleAccepted), 0)
+		})
+	}
+}

@@ -101,10 +101,5 @@ func (l *link) patience() time.Duration {
 	if l.writing { // the first report may be on its way
 		idle = max(idle, idleAccepted)
 	}
-	// A report to a closed socket would reset it, and discard what the system has not sent. A peer that has
-	// the whole frame closes the link sooner.
-	if !l.kept {
-		idle = max(idle, l.wroteLarge.Add(stallMax).Sub(l.used))
-	}
 	return max(time.Until(l.used.Add(idle)), time.Until(l.arriving.Add(stallMax)), time.Until(l.progressed.Add(stallMax)))
 }
