@@ -302,7 +302,8 @@ func TestNoMessageExpiresOnItsWay(t *testing.T) {
 		}
 		c.ShareLink(all, Link{Bandwidth: tt.bandwidth, Queue: 400 * time.Millisecond})
 		want := uint64(tt.calls * (tt.nodes - 1))
-		if _, ok := c.RunUntil(10*time.Minute, time.Second, func() bool { return c.Stats().Delivered == want }); !ok {
+		ideal := time.Duration(int(want)*tt.size/tt.bandwidth) * time.Second
+		if _, ok := c.RunUntil(max(6*time.Minute, ideal*8/5), time.Second, func() bool { return c.Stats().Delivered == want }); !ok {
 			t.Errorf("%s: %d of %d deliveries, %d missed", name, c.Stats().Delivered, want, c.Stats().Missed)
 		}
 	}

@@ -54,7 +54,11 @@ func (ts *turns) spare(now member.Time) int {
 // linkIdles reports whether neither acks of chunks nor a queue show large messages under way. One that is still spreading
 // then waits for a member that has failed, and to hold back the next one gains nothing.
 func (ts *turns) linkIdles(now member.Time) bool {
-	return now.Sub(ts.links.pace.last) >= narrowAfter && ts.cfg.Congestion.Unqueued(now)
+	last := ts.links.pace.last
+	if spreading := ts.receipts.spreading; len(spreading) > 0 { // one at a time, since fair queuing hides a queue from probes
+		last = max(last, spreading[len(spreading)-1].published)
+	}
+	return now.Sub(last) >= narrowAfter && ts.cfg.Congestion.Unqueued(now)
 }
 
 // spreadMax is how long a large message may take to reach most members before publishers wait for it.

@@ -60,10 +60,11 @@ func (rp *repairs) awaits(now member.Time, o *origin, since member.Time) bool {
 		return false
 	}
 	if rp.liveOrigin(o) == nil {
-		if rp.cfg.Congestion.State(now) == congestion.Open { // otherwise a full link may have hidden its answers
-			return now.Sub(since) < rp.cfg.Timing.Window
+		gone := rp.cfg.Timing.Window
+		if rp.cfg.Congestion.State(now) != congestion.Open { // a full link may have hidden its answers
+			gone *= pauseWindows
 		}
-		return now < rp.window.expiry(since) && now.Sub(max(since, o.repair.live)) < pauseWindows*rp.cfg.Timing.Window
+		return now < rp.window.expiry(since) && now.Sub(max(since, o.repair.live)) < gone
 	}
 	o.repair.live = now
 	if rp.cfg.Congestion.State(now) >= congestion.Delayed {

@@ -190,7 +190,7 @@ func (c *Control) spend(now member.Time, w Work, cost int64) bool {
 		return false
 	}
 	stopsAt := Delayed
-	if w == Retry || w == Question && c.onlyDelays(now) { // clients wait for these
+	if w == Retry || (w == Question && c.onlyDelays(now)) { // clients wait for these
 		stopsAt = Congested
 	}
 	thrifty := c.State(now) >= stopsAt || (connects && c.building(now)) || (w != Repair && w != Dial && c.unanswered(now))

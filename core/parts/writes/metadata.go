@@ -67,7 +67,7 @@ func (w *Broadcaster) publishMetadata(now member.Time) {
 	var delta *wire.Delta
 	generation, version := store.Stamp(self)
 	isRange := b.count > 1 && generation == b.generation && version == b.after+b.count // its receivers verify one signature
-	if b.replaced || isRange && !b.full() && w.allNoticeGaps() {
+	if b.replaced || (isRange && !b.full() && w.allNoticeGaps()) {
 		delta = store.Delta(self, b.generation, b.after, batchMax)
 	}
 	if state := store.State(self); state != nil {
