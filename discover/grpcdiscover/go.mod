@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20270101105044-c1f29d00eedf
+	github.com/hearsay-gossip/hearsay v0.0.0-20270101105450-6ea9a03e8bd7
 	google.golang.org/grpc v1.63.2
 )
 
