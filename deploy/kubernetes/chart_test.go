@@ -3,10 +3,6 @@ package kubernetes
 import (
 	"flag"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"go/types"
 	"maps"
 	"os"
 	"reflect"
@@ -15,6 +11,8 @@ import (
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
+
+	"github.com/hearsay-gossip/hearsay/internal/agent/setting"
 )
 
 var update = flag.Bool("update", false, "rewrite the plain manifests")
@@ -76,27 +74,17 @@ var specimens = map[string][3]string{
 }
 
 // settings returns the Go type of each setting of the agent, by the name of its variable.
-func settings(t *testing.T) map[string]string {
-	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), "../../cmd/hearsay/agent.go", nil, 0)
-	must(t, err)
-	all := make(map[string]string)
-	for n := range ast.Preorder(file) {
-		if f, ok := n.(*ast.Field); ok && f.Tag != nil {
-			if name, _, _ := strings.Cut(reflect.StructTag(strings.Trim(f.Tag.Value, "`")).Get("env"), ","); name != "" {
-				all[name] = types.ExprString(f.Type)
-			}
-		}
-	}
-	if all["HEARSAY_JOIN"] != "[]string" {
-		t.Fatalf("the flags of the agent have moved: found %v", all)
+func settings() map[string]string {
+	all := map[string]string{"HEARSAY_CONFIG": "string"}
+	for _, s := range setting.All() {
+		all[s.Variables()[0]] = s.Field.Type.String()
 	}
 	return all
 }
 
 func (s *apiServer) testEverySetting(t *testing.T) {
 	file, flags, want := "settings:\n", []string{"--reset-values"}, make(map[string]string)
-	for variable, kind := range settings(t) {
+	for variable, kind := range settings() {
 		name := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(variable, "HEARSAY_"), "_", "-"))
 		value, known := specimens[kind]
 		if !known {
