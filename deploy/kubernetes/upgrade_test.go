@@ -72,7 +72,7 @@ func (s *apiServer) testProtections(t *testing.T) {
 func (s *apiServer) testOwner(t *testing.T) {
 	must(t, s.helm(t, "install", "renamed", "hearsay", "--set=settings.data-owner=former.default"))
 	upgrade := []string{"upgrade", "renamed", "hearsay", "--set=image.tag=2"}
-	if err := s.helm(t, append(upgrade, "--set=allowWeakerSecurity=true")...); err == nil || !strings.Contains(err.Error(), "would drop settings.data-owner=former.default") {
+	if err := s.helm(t, upgrade...); err == nil || !strings.Contains(err.Error(), "would drop settings.data-owner=former.default") {
 		t.Errorf("got %v, want a refusal", err)
 	}
 	must(t, s.helm(t, append(upgrade, "--reset-then-reuse-values")...))

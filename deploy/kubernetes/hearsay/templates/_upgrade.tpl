@@ -4,11 +4,10 @@ with --set or --values drops all earlier values. The variables of the installed 
 version of the chart has made them. helm template sees no cluster, and so checks nothing.
 */}}
 {{- define "keepProtections" -}}
-{{- if .Release.IsUpgrade }}
-  {{- $isStrict := ne (toString .Values.allowWeakerSecurity) "true" }}
+{{- if and .Release.IsUpgrade (ne (toString .Values.allowWeakerSecurity) "true") }}
   {{- /* The other kind is looked up only if the kind changes: the user may lack the right to read it. */}}
   {{- $installed := lookup "apps/v1" .Values.kind .Release.Namespace .Release.Name }}
-  {{- if and $isStrict (not $installed) }}
+  {{- if not $installed }}
     {{- $other := ternary "StatefulSet" "DaemonSet" (eq .Values.kind "DaemonSet") }}
     {{- $installed = lookup "apps/v1" $other .Release.Namespace .Release.Name }}
   {{- end }}
@@ -31,7 +30,7 @@ version of the chart has made them. helm template sees no cluster, and so checks
   {{- range $name, $on := include "protections" $before | fromJson }}
     {{- if and $on (not (get $after $name)) }}{{ $lost = append $lost $name }}{{ end }}
   {{- end }}
-  {{- if and $lost $isStrict }}
+  {{- if $lost }}
     {{- fail (printf "this upgrade would turn off: %s. To keep the values of the release, add --reset-then-reuse-values. If you mean it, add --set allowWeakerSecurity=true" (join ", " $lost)) }}
   {{- end }}
 {{- end }}
