@@ -19,6 +19,7 @@
 //   - send.go, signer.go: the messages, and the record of this node;
 //   - health.go, schedule.go, probe.go, timeout.go: local health, which member probes which and when, the
 //     probe under way, and how long it waits for an answer;
+//   - ack.go, dial.go, helpers.go: the answers to a probe, its connections, and the members that it asks for help;
 //   - relay.go: probes for others;
 //   - suspicion.go, witness.go, refusal.go: the judge, which decides which members are dead, the
 //     witnesses that it asks, and what follows if a host refuses a stream; crash.go: which dead

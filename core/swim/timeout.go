@@ -3,6 +3,7 @@ package swim
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -30,3 +31,40 @@ func (pr *prober) timeoutOf(now member.Time, e *entry) time.Duration {
 // timeoutMax returns the longest timeout of a ping in good local health. It leaves helpers half of
 // the period.
 func (pr *prober) timeoutMax() time.Duration { return pr.cfg.Timing.ProbePeriod / 4 }
+
+// stretch returns how much longer than its timeout the present stage waits, since answers pass queues. A second
+// ping costs little, so it waits only for a long queue.
+func (pr *prober) stretch(now member.Time) time.Duration {
+	control := pr.cfg.Congestion
+	if standing := control.Standing(now); standing > 0 {
+		switch trip := standing + standing/4; { // the timeouts allow for a part of it
+		case pr.probe.stage == direct:
+			return max(trip-pr.probe.due.Sub(pr.probe.sent), 0)
+		case pr.skipsHelpers(now) && pr.probe.resent != 0: // an answer still comes before those of the witnesses
+			return trip / 4
+		case control.State(now) == congestion.Delayed && control.QueueDelay(now) < standing:
+			return max(trip-pr.timeoutOf(now, pr.probe.target), 0)
+		}
+	}
+	delay := max(control.QueueDelay(now), control.Standing(now))
+	if pr.probe.stage == direct && control.State(now) < congestion.Delayed && delay <= 4*pr.cfg.Timing.ProbeTimeout {
+		return pr.overshoot(now)
+	}
+	return delay
+}
+
+// overshoot returns by how much the usual round trips exceed the longest timeout, up to as much again. Without it
+// each probe on such a network would be repeated, and open a connection.
+func (pr *prober) overshoot(now member.Time) time.Duration {
+	control, p := pr.cfg.Congestion, &pr.probe
+	if control.QueueDelay(now) == 0 || control.Overall().Mean < pr.timeoutMax()*3/4 {
+		return 0
+	}
+	return max(min(control.Overall().Timeout(), 2*pr.timeoutMax())-p.due.Sub(p.sent), 0)
+}
+
+// overdue reports whether a timer fires so late that this node is slow, and not the network.
+// Then an answer may be waiting to be read, and a missing one proves nothing.
+func (c *Config) overdue(now, due member.Time) bool {
+	return now.Sub(due) >= c.Timing.ProbeTimeout
+}
