@@ -41,6 +41,8 @@ const (
 	decisionWeight = 64
 	// decisionsMax bounds the decisions of an answer. One with more is shared only among equal rights.
 	decisionsMax = 1 << 15
+	// exportsMax is how many reads of an export make no copy. More within answersAge come from a client that polls.
+	exportsMax = 3
 	// variantsTried is how many answers to a query are tried for a token whose rights are new to it.
 	variantsTried = 8
 )
@@ -217,17 +219,14 @@ func (c *answers) release(e *cached) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.readers--
-	switch {
-	case e.readers > 0 || e.of == nil:
-	case c.isExport(e):
-		c.unlist(e)
-	case e.idleAt == nil:
+	e.reads++
+	if e.readers == 0 && e.of != nil && e.idleAt == nil {
 		c.keepIdle(e)
 	}
 	c.free(e)
 }
 
-// isExport reports whether an answer has so many keys that only readers at the same time are worth a copy.
+// isExport reports whether an answer has so many keys that one repetition is not worth a copy.
 func (c *answers) isExport(e *cached) bool {
 	return e.body.IsStreamed() && !e.ofCatalog && e.body.PlainSize() > c.limit/2
 }
@@ -245,7 +244,7 @@ func (c *answers) text(e *cached, i int) (text []byte, err error) {
 	}
 	if text, err = e.body.Part(i); err == nil {
 		c.locked(func() {
-			if e.isShared() {
+			if c.isShared(e) {
 				c.keep(e, i, text)
 				c.trim()
 			}
@@ -256,8 +255,11 @@ func (c *answers) text(e *cached, i int) (text []byte, err error) {
 
 // The methods below need the lock.
 
-// isShared reports whether an answer that is being read has a second reader, or was kept after an earlier one.
-func (e *cached) isShared() bool { return e.readers > 1 || e.idleAt != nil }
+// isShared reports whether an answer that is being read has a second reader, or is repeated often enough to expect one.
+func (c *answers) isShared(e *cached) bool {
+	isRepeated := e.idleAt != nil && (!c.isExport(e) || e.reads >= exportsMax)
+	return e.readers > 1 || isRepeated
+}
 
 // list gives an answer one more reader, and makes it the one for some rights in the place of an older one.
 func (c *answers) list(e *cached, v *variants, rights string) {

@@ -196,8 +196,19 @@ func TestExportsOneAfterAnotherMakeNoCopy(t *testing.T) {
 				t.Fatalf("%d parts are kept at part %d: %v", c.queue.Len(), i, err)
 			}
 		}
-		if bodyOf(c, e) != d.body(0, d.names...) || c.bytes != 0 {
+		if bodyOf(c, e) != d.body(0, d.names...) || c.queue.Len() != 1 {
 			t.Errorf("the body is wrong, or %d bytes are left", c.bytes)
+		}
+	}
+}
+
+func TestAnExportThatIsPolledIsKept(t *testing.T) {
+	c, d := longList()
+	c.limit = 64 << 10
+	for i, want := range []int64{40, 39, 39, 39, 0, 0} {
+		body := bodyOf(c, mustGet(t, c, d.read(nil)))
+		if got := d.encoded.Swap(0); got != want || body != d.body(0, d.names...) {
+			t.Errorf("read %d has encoded %d parts, want %d and the whole body", i, got, want)
 		}
 	}
 }

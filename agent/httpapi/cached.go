@@ -43,6 +43,7 @@ type cached struct {
 	of      *variants       // where new readers find it; nil if they do not
 	rights  []string        // under which they do
 	readers int
+	reads   int           // that have ended
 	idleAt  *list.Element // its place in idle; nil if it is not there
 }
 
