@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -25,9 +23,6 @@ func (s *overrides) requests() *records.Table[services.TagOverride] {
 }
 
 func overrideKey(node member.NodeID, serviceID string) string { return node.String() + "/" + serviceID }
-
-// stalePause is how often a stale agent looks whether it is current again, since no event tells that.
-const stalePause = 100 * time.Millisecond
 
 // OverrideTags changes the tags of a service of any member, if that service has EnableTagOverride. It
 // returns when this catalogue shows them. They last until the service is registered again, other than
@@ -48,16 +43,8 @@ func (s *overrides) OverrideTags(ctx context.Context, node member.NodeID, servic
 			return fmt.Errorf("%w: member %s has no service %q", ErrInvalid, node.Short(), serviceID)
 		}
 		request, err := services.OverrideFor(v.Services[at], tags)
-		if err != nil {
+		if err != nil || slices.Equal(v.Services[at].Tags, tags) {
 			return err
-		}
-		if slices.Equal(v.Services[at].Tags, tags) {
-			mayBeOld := asked == 0 && node != s.cfg.Node.Self().ID && records.FreshnessOf(s.cfg.Node).MetaAge > 0
-			if !mayBeOld {
-				return nil
-			}
-			sleep.For(ctx, stalePause)
-			continue
 		}
 		if request.Changed != asked {
 			asked = request.Changed
