@@ -235,6 +235,8 @@ type Write struct {
 type Erase struct {
 	Key    string
 	Anyway bool
+	// Before, unless it is 0, spares a value that was written at or after that time, in milliseconds since 1970.
+	Before int64
 	Dot    wire.Dot
 	Err    error
 }
@@ -242,6 +244,9 @@ type Erase struct {
 // Confirm waits until readers at the other members see all writes of shared facts that this node has made so
 // far; see [confirm.Wait]. The machine keeps the input until it sets Done, in this step or a later one.
 type Confirm confirm.Wait
+
+// Barrier waits until readers here see the writes of all live members; see [confirm.Barrier].
+type Barrier confirm.Barrier
 
 // Replicate waits for copies of a write of shared facts; see [copies.Wait]. The machine keeps the input until it
 // sets Outcome, in this step or a later one, or until it is abandoned.
@@ -259,6 +264,7 @@ type Clock struct{ Wall int64 }
 
 func (*Write) input()        {}
 func (*Erase) input()        {}
+func (*Barrier) input()      {}
 func (*Confirm) input()      {}
 func (*Replicate) input()    {}
 func (*Abandon) input()      {}

@@ -210,11 +210,9 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Write:
 		in.Dot, in.Err = m.facts.Put(now, in.Change)
 	case *Erase:
-		erase := m.facts.Erase
-		if in.Anyway {
-			erase = m.facts.EraseAnyway
-		}
-		in.Dot, in.Err = erase(now, in.Key)
+		in.Dot, in.Err = m.erase(now, in)
+	case *Barrier:
+		m.confirm.AddBarrier(now, (*confirm.Barrier)(in))
 	case *Confirm:
 		m.copies.Release()
 		m.confirm.Add(now, (*confirm.Wait)(in))
@@ -297,4 +295,14 @@ func (m *Machine) Deadline() Time {
 		m.opinions.Deadline(), m.routes.Deadline(), m.ledger.Deadline())
 	ofParts := min(m.joiner.Deadline(), m.contact.Deadline(), m.sync.Deadline(), m.writes.Deadline(), m.confirm.Deadline(), m.loader.Deadline())
 	return min(ofMachines, ofParts, m.control.Deadline())
+}
+
+func (m *Machine) erase(now Time, in *Erase) (wire.Dot, error) {
+	switch {
+	case in.Before != 0:
+		return m.facts.EraseOlder(now, in.Key, in.Before), nil
+	case in.Anyway:
+		return m.facts.EraseAnyway(now, in.Key)
+	}
+	return m.facts.Erase(now, in.Key)
 }

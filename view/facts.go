@@ -35,6 +35,7 @@ type Facts struct {
 	scope
 	terms    Terms
 	restores bool // see [AddEntry]
+	rewrites bool // [Facts.PutAll] skips nothing
 }
 
 // Terms say how long a written value lasts. The zero value means until it is replaced or
@@ -202,22 +203,32 @@ const deleteBatch = 64
 func (f Facts) DeleteBelow(ctx context.Context, start string) (deleted int, err error) {
 	var keys []string
 	for fact := range f.Snapshot().Below(start) {
-		keys = append(keys, f.stored(fact.Key))
+		keys = append(keys, fact.Key)
 	}
+	if deleted, err = f.eraseAll(ctx, keys, 0); err != nil {
+		return deleted, fmt.Errorf("delete facts below %q: %w", start, err)
+	}
+	return deleted, nil
+}
+
+// eraseAll deletes keys, and returns how many had a value. before is that of [core.Erase].
+func (f Facts) eraseAll(ctx context.Context, keys []string, before int64) (deleted int, err error) {
 	for batch := range slices.Chunk(keys, deleteBatch) {
 		var refused error
 		err := f.replica.Write(ctx, func(_ Machine, step func(core.Input)) {
 			for _, key := range batch {
-				in := core.Erase{Key: key}
+				in := core.Erase{Key: f.stored(key), Before: before}
 				if step(&in); in.Err != nil {
 					refused = in.Err
 					return
 				}
-				deleted++
+				if in.Dot != (wire.Dot{}) {
+					deleted++
+				}
 			}
 		})
 		if err = errors.Join(err, refused); err != nil {
-			return deleted, fmt.Errorf("delete facts below %q: %w", start, err)
+			return deleted, err
 		}
 	}
 	return deleted, nil

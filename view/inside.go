@@ -3,6 +3,7 @@ package view
 import (
 	"context"
 	"iter"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/hinge"
 )
@@ -18,4 +19,15 @@ func (inside) FactsAfter(s FactSnapshot, key string) iter.Seq[Fact] { return fac
 
 func (inside) NextBelow(ctx context.Context, f Facts, after FactSnapshot, start string) (FactSnapshot, bool) {
 	return nextBelow(ctx, f, after, start)
+}
+
+func (inside) DeleteOlder(ctx context.Context, f Facts, keys []string, before time.Time) (int, error) {
+	return f.eraseAll(ctx, keys, before.UnixMilli())
+}
+
+func (inside) ProveCurrent(ctx context.Context, f Facts) bool { return f.proveCurrent(ctx) }
+
+func (inside) Rewriting(f Facts) Facts {
+	f.rewrites = true
+	return f
 }

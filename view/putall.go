@@ -31,7 +31,7 @@ func (f Facts) PutAll(ctx context.Context, writes []FactWrite) (taken, changed i
 	for batch := range slices.Chunk(writes, putBatch) {
 		var refused error
 		err := f.replica.Write(ctx, func(m Machine, step func(core.Input)) {
-			maySkip := f.lacksNothing()
+			maySkip := !f.rewrites && f.lacksNothing()
 			for i := range batch {
 				w := &batch[i]
 				in, err := f.On(w.Terms).write(w.Key, w.Value)
@@ -70,6 +70,22 @@ func (f Facts) lacksNothing() bool {
 	}
 	fresh := r.Freshness()
 	return fresh.Age == 0 && len(fresh.Missing) == 0 && len(fresh.Behind) == 0
+}
+
+// proveCurrent reports whether the node has the writes that all members have made so far. Unlike lacksNothing it asks
+// them, and so it notices a partition that has just begun.
+func (f Facts) proveCurrent(ctx context.Context) bool {
+	r, hasPeers := f.replica.(barrier)
+	if !hasPeers {
+		return true
+	}
+	return len(r.Freshness().Missing) == 0 && r.Barrier(ctx) && f.lacksNothing()
+}
+
+// barrier is a [Replica] that steps its machine with a [core.Barrier], and waits for the result.
+type barrier interface {
+	Barrier(ctx context.Context) (passed bool)
+	Freshness() Freshness
 }
 
 // holds reports whether a key already has what is to be written, without a TTL or a lease.

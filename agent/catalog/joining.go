@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/agent/deferred"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
@@ -70,6 +71,7 @@ func (j *joining) follow() (outdated bool) {
 		if err == nil {
 			j.members.load()
 			j.externals.catchUp()
+			j.finishDeletions()
 		}
 		if err == nil && !j.served {
 			if unloaded := j.awaitHosts(); unloaded {
@@ -80,6 +82,15 @@ func (j *joining) follow() (outdated bool) {
 		j.report(err)
 	}
 	return false
+}
+
+// finishDeletions comes before the agent is ready, so that it then shows nothing that a client has deleted.
+func (j *joining) finishDeletions() {
+	deleted, _ := deferred.Finish(j.ctx, j.cfg.Node, j.externals.ExternalName) // after an error, the next run of the agent does the rest
+	if deleted > 0 {
+		j.cfg.Logger.Info("finished the deletions that were requested before the initial sync", "keys", deleted)
+		j.externals.catchUp()
+	}
 }
 
 func (j *joining) report(err error) {

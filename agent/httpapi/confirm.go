@@ -15,6 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/deferred"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -28,6 +29,19 @@ func (b *backend) confirm(w http.ResponseWriter, r *http.Request) {
 	addProblem(w, records.Confirm(r.Context(), b.node, b.agent.SaveFacts, callerOf(r).mayReadNode)...)
 	warnOfAge(w, b.staleness())
 	b.warnOfKey(w)
+}
+
+// deferDeletion has a deletion finished after the initial sync, if the agent is still before that. It reports whether it will be.
+func (b *backend) deferDeletion(w http.ResponseWriter, r *http.Request, d deferred.Deletion) bool {
+	if someFacts.lacks(b.unloaded()) == nil {
+		return false
+	}
+	if err := deferred.Add(r.Context(), b.node, d); err != nil {
+		addProblem(w, "the deletion will not be finished after the initial sync: "+err.Error())
+		return false
+	}
+	addProblem(w, "the deletion will be finished after the initial sync")
+	return true
 }
 
 // keyHolder is an [Agent] that knows whether its writes may be given up; see rotation.Keyring.Unconfirmed.

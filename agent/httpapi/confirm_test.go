@@ -158,3 +158,31 @@ func TestOnlyTheStaleSideOfAPartitionWarnsAndFails(t *testing.T) {
 		}
 	})
 }
+
+func TestAnImportSkipsEqualValuesOnlyIfAllMembersAnswer(t *testing.T) {
+	for _, importer := range []int{0, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			var cut atomic.Bool
+			all := threeAgents(t, &cut)
+			time.Sleep(10 * time.Second)
+			run := func() string {
+				timed(t, all[importer], "POST /v1/hearsay/kv", `[{"key": "k", "value": "YQ=="}]`)
+				f, _ := all[importer].cfg.Node.Facts("").Get("k")
+				return f.Dot.String()
+			}
+			if first, second := run(), run(); first != second {
+				t.Errorf("a current agent has replaced %s by %s", first, second)
+			}
+			cut.Store(true)
+			timed(t, all[2-importer], "PUT /v1/kv/k?copies=1", "b")
+			run()
+			cut.Store(false)
+			time.Sleep(time.Minute)
+			for i, s := range all {
+				if f, _ := s.cfg.Node.Facts("").Get("k"); f.Value != "a" {
+					t.Errorf("agent %d has %q after the import at %d", i, f.Value, importer)
+				}
+			}
+		})
+	}
+}

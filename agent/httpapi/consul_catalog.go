@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/deferred"
 	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
 	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
@@ -242,8 +243,9 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request, body 
 		if n := c.NodeNamed(body.Node); n != nil && dc != "" && n.Datacenter != dc {
 			return badRequest("node " + quote(n.Name) + " is in " + quote(n.Datacenter) + ", not in " + quote(dc))
 		}
+		isDeferred := h.deferDeletion(w, r, deferred.Deletion{Node: body.Node, Service: body.ServiceID, Check: body.CheckID})
 		switch {
-		case hasExternal(h.node, &body):
+		case isDeferred, hasExternal(h.node, &body):
 		case h.staleness().Age > 0:
 			addProblem(w, "this agent is stale and does not have that: it is removed if others have it, but what belongs to it may stay")
 		default: // Consul answers true all the same

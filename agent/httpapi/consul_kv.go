@@ -19,6 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/deferred"
 	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/door"
@@ -384,6 +385,7 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "nothing was deleted: the key exists only without the leading or doubled slash")
 	case q.Has("recurse"):
 		written, err = h.writesDuring(r.Context(), g, func() error {
+			h.deferDeletion(w, r, deferred.Deletion{Prefix: []byte(key)})
 			deleted, err := facts.DeleteBelow(r.Context(), key)
 			w.Header().Set(api.DeletedHeader, strconv.Itoa(deleted))
 			return err

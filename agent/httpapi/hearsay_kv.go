@@ -18,6 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -100,6 +101,7 @@ type intake struct {
 	lines  []int // in which the entries of batch begin
 	line   int   // of the entry at which the import is, or has failed; 0 outside of entries
 	bytes  int   // in batch
+	asked  bool  // the members, whether this agent is current
 	report api.ImportReport
 }
 
@@ -186,12 +188,25 @@ func (in *intake) add(e *api.KVEntry) error {
 		in.report.Expired++
 		return nil
 	}
+	in.checkSkip(e)
 	in.batch = append(in.batch, hearsay.FactWrite{Key: e.Key, Value: string(e.Value), Terms: terms})
 	in.lines = append(in.lines, in.line)
 	if in.bytes += len(e.Key) + len(e.Value); len(in.batch) < intakeEntries && in.bytes < intakeBytes {
 		return nil
 	}
 	return in.flush()
+}
+
+// checkSkip decides at the first value that the agent has already whether the import may skip such values.
+func (in *intake) checkSkip(e *api.KVEntry) {
+	if in.asked {
+		return
+	}
+	f, found := in.facts.Get(e.Key)
+	in.asked = found && f.Value == string(e.Value)
+	if in.asked && !door.ProveCurrent(in.ctx, in.facts) {
+		in.facts = door.Rewriting(in.facts)
+	}
 }
 
 // flush writes the entries of the batch. It slows down if the other members cannot keep up.

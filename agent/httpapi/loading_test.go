@@ -17,6 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // slowNode is a node that is as far with loading as a test says.
@@ -237,6 +238,63 @@ func TestAnAgentWithAnOldKeyTakesNoWrite(t *testing.T) {
 		set(door.Unloaded{Cause: door.ErrRefused})
 		if w := ask("PUT /v1/kv/new"); w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), "ring key") {
 			t.Errorf("%d %q", w.Code, w.Body)
+		}
+	})
+}
+
+func TestDeletionsBeforeTheInitialSyncAreFinishedAfterIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork(mem.Options{})
+		start := func(name, addr string, unloaded error) (slowNode, *Server) {
+			transport, err := network.Listen(netip.MustParseAddrPort(addr))
+			check(t, err)
+			n, err := hearsay.Start(t.Context(), hearsay.Config{Name: name, Ring: seal.DevRing("test"), Logger: discard, Transport: transport})
+			check(t, err)
+			t.Cleanup(func() { check(t, n.Close()) })
+			node := slowNode{n, make(chan error)}
+			c, err := catalog.Start(catalog.Config{Node: node, Logger: discard})
+			check(t, err)
+			t.Cleanup(c.Close)
+			node.states <- unloaded
+			return node, New(Config{Node: n, Agent: seedsByCommand{newFake()}, Catalog: c, Logger: discard, Metrics: http.NotFoundHandler()})
+		}
+		send := func(s *Server, request, body string) {
+			time.Sleep(time.Second)
+			if w, _, _ := timed(t, s, request, body); w.Code != http.StatusOK {
+				t.Fatalf("%s: %d %s", request, w.Code, w.Body)
+			}
+		}
+		_, old := start("a", "10.0.0.1:7946", nil)
+		node, fresh := start("b", "10.0.0.2:7946", door.Unloaded{Cause: door.ErrEmptyList, Shows: door.ShowsEverything})
+		register := func(name, port string) {
+			send(old, "PUT /v1/catalog/register", `{"Node":"`+name+`","Address":"192.0.2.1","Service":{"Service":"s","Port":`+port+`},"Check":{"Name":"c","ServiceID":"s"}}`)
+		}
+		for _, key := range []string{"h/old", "h/replaced", "other"} {
+			send(old, "PUT /v1/kv/"+key, "1")
+		}
+		register("gone", "1")
+		register("back", "1")
+		send(fresh, "DELETE /v1/kv/h?recurse", "") // the keys of external nodes begin with h, too
+		send(fresh, "PUT /v1/catalog/deregister", `{"Node":"GONE"}`)
+		send(fresh, "PUT /v1/catalog/deregister", `{"Node":"back","ServiceID":"s"}`)
+		send(fresh, "PUT /v1/kv/h/own", "2")
+		send(old, "PUT /v1/kv/h/replaced", "2")
+		register("back", "2")
+
+		_, err := node.Join(t.Context(), "10.0.0.1:7946")
+		check(t, err)
+		time.Sleep(10 * time.Second)
+		node.states <- nil
+		time.Sleep(time.Second)
+		for _, s := range []*Server{old, fresh} {
+			var keys []string
+			for f := range s.cfg.Node.Facts("").All() {
+				keys = append(keys, strings.TrimPrefix(f.Key, catalog.ExternalPrefix))
+			}
+			const want = "h/own h/replaced /back/check/c /back/node /back/service/s other"
+			if got, left := strings.Join(keys, " "), view.CountInternal(s.cfg.Node.Facts("")); got != want || left != 0 {
+				t.Errorf("got %q and %d records, want %q", got, left, want)
+			}
 		}
 	})
 }

@@ -78,6 +78,18 @@ func (s *Store) EraseAnyway(now member.Time, key string) (wire.Dot, error) {
 	return s.writer.write(now, e), nil
 }
 
+// EraseOlder deletes a key if its value was written before a time, in milliseconds since 1970. The tombstone is dated
+// right after that value, so it also spares a later write that is still on its way.
+func (s *Store) EraseOlder(now member.Time, key string, before int64) wire.Dot {
+	old := s.Lookup(key)
+	if old == nil || old.time.Millis() >= before {
+		return wire.Dot{}
+	}
+	e := &Entry{text: strings.Clone(key), keyLen: uint16(len(key)), state: tombstone | recent, time: old.time + 1}
+	s.writer.publish(now, e)
+	return e.Dot()
+}
+
 func validKey(key string) bool {
 	return len(key) > 0 && len(key) <= wire.SharedKeyMax
 }

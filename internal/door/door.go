@@ -7,6 +7,7 @@ package door
 import (
 	"context"
 	"iter"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
@@ -52,3 +53,15 @@ func FactsAfter(s view.FactSnapshot, key string) iter.Seq[view.Fact] {
 func NextBelow(ctx context.Context, f view.Facts, after view.FactSnapshot, start string) (view.FactSnapshot, bool) {
 	return hinge.Open(f).NextBelow(ctx, f, after, start)
 }
+
+// DeleteOlder deletes those of some keys whose values were written before a time, and returns their number.
+func DeleteOlder(ctx context.Context, f view.Facts, keys []string, before time.Time) (int, error) {
+	return hinge.Open(f).DeleteOlder(ctx, f, keys, before)
+}
+
+// ProveCurrent asks all members, and reports whether the node has the writes that they have made so far. Only then
+// may a write of an equal value be skipped. It takes a round trip, or two to ten seconds if a member is silent.
+func ProveCurrent(ctx context.Context, f view.Facts) bool { return hinge.Open(f).ProveCurrent(ctx, f) }
+
+// Rewriting returns f with a [view.Facts.PutAll] that skips nothing.
+func Rewriting(f view.Facts) view.Facts { return hinge.Open(f).Rewriting(f) }

@@ -148,9 +148,12 @@ func (q *inquiry) pingNewcomers() bool {
 
 // onQuestion takes a member's query. It is answered as soon as readers here see all writes that it names.
 func (q *inquiry) onQuestion(now member.Time, e *effect.Event) {
-	t, body, _, err := wire.Next(e.Value)
-	var v wire.Vector
-	if e.ID == q.id || err != nil || t != wire.TypeVector || v.Decode(body) != nil {
+	v, ok := vectorOf(e.Value)
+	if e.ID == q.id || !ok {
+		return
+	}
+	if v.Want { // a [Barrier], which fails if the answer has no room
+		_ = q.broadcasts.Answer(now, e.ID, e.Epoch, e.Seq, q.facts.AppendOwn(nil, q.coverage.lastAdmitted()))
 		return
 	}
 	if len(q.open) == questionsMax {
@@ -160,6 +163,13 @@ func (q *inquiry) onQuestion(now member.Time, e *effect.Event) {
 	o.timeout.Start(now, min(e.Elapsed, inquiryTimeout))
 	q.open = append(q.open, o)
 	q.answer(now)
+}
+
+// vectorOf decodes the payload of a query or an answer.
+func vectorOf(payload []byte) (v wire.Vector, ok bool) {
+	t, body, _, err := wire.Next(payload)
+	ok = err == nil && t == wire.TypeVector && v.Decode(body) == nil
+	return v, ok
 }
 
 // answer answers the queries whose writes readers see by now, and forgets those that are over.

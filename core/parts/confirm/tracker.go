@@ -35,6 +35,7 @@ type Tracker struct {
 	coverage coverage
 	inquiry  inquiry
 	waits    confirmations
+	barriers []*Barrier
 	hurry    func()
 	facts    *facts.Store
 
@@ -85,6 +86,9 @@ func (t *Tracker) OnBroadcastEvent(now member.Time, e *effect.Event) {
 		t.inquiry.onQuestion(now, e)
 	case effect.QueryAnswered:
 		t.inquiry.onAnswer(now, e)
+		for _, b := range t.barriers {
+			b.onEvent(e)
+		}
 	}
 }
 
@@ -106,6 +110,9 @@ func (t *Tracker) OnShown(now member.Time, id member.NodeID, seq uint64) {
 // OnMember takes an event, which may be news of a member. [Tracker.Settle] must follow the last one of a step.
 func (t *Tracker) OnMember(now member.Time, e *effect.Event) {
 	if t.coverage.onMember(now, e) {
+		for _, b := range t.barriers {
+			b.onEvent(e)
+		}
 		t.inquiry.hurry(now)
 		t.unsettled = true
 	}
@@ -136,6 +143,7 @@ func (t *Tracker) Review(now member.Time) (changed bool) {
 	}
 	t.inquiry.answer(now)
 	t.waits.look(now)
+	t.endBarriers(now)
 	changed = t.Version() != t.reviewed
 	t.reviewed = t.Version()
 	return changed
@@ -148,12 +156,19 @@ func (t *Tracker) Inquire(now member.Time) { t.inquiry.tick(now) }
 // Tick ends the waits whose time is over, and finds out who holds up the others.
 func (t *Tracker) Tick(now member.Time) { t.waits.tick(now) }
 
-// Deadline returns when Inquire or Tick has something to do.
-func (t *Tracker) Deadline() member.Time { return min(t.inquiry.due(), t.waits.deadline()) }
+// Deadline returns when Inquire, Tick or Review has something to do.
+func (t *Tracker) Deadline() member.Time {
+	due := min(t.inquiry.due(), t.waits.deadline())
+	for _, b := range t.barriers {
+		due = min(due, b.timeout.Deadline())
+	}
+	return due
+}
 
 // Reset begins a new epoch of this node, in which its writes are numbered anew. All waits end.
 func (t *Tracker) Reset(now member.Time) {
 	t.waits.reset(now)
+	t.endBarriers(member.Never)
 	t.coverage.reset()
 	t.inquiry.reset()
 }

@@ -421,17 +421,34 @@ func TestARestoreTreatsATokenWithARevokedSecretAsRevoked(t *testing.T) {
 }
 
 func TestARestoreReplacesWhatACutOffMemberHasWritten(t *testing.T) {
-	c := cluster{sim.New(t, sim.Options{Nodes: 3, Seed: 1}), t}
-	text, want := c.fill(), c.state()
-	c.Cut([]int{0, 1}, []int{2})
-	c.must(c.facts(2).Put(t.Context(), "empty", "written meanwhile"))
-	c.Advance(time.Minute)
-	if r := c.restore(text, false); r.Changed+r.Created+r.Deleted > 0 {
-		t.Errorf("the report counts changes: %+v", r)
+	for _, after := range []time.Duration{10 * time.Millisecond, time.Minute} {
+		c := cluster{sim.New(t, sim.Options{Nodes: 3, Seed: 1}), t}
+		text, want := c.fill(), c.state()
+		c.Cut([]int{0, 1}, []int{2})
+		c.must(c.facts(2).Put(t.Context(), "empty", "written meanwhile"))
+		c.Advance(after)
+		if r := c.restore(text, false); r.Changed+r.Created+r.Deleted > 0 {
+			t.Errorf("the report counts changes: %+v", r)
+		}
+		c.Heal()
+		c.Advance(time.Minute)
+		if got := c.state(); !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
+}
+
+func TestARestoreWaitsForAMissedWriteAndRepeatsNothingElse(t *testing.T) {
+	c := cluster{sim.New(t, sim.Options{Nodes: 3, Seed: 1}), t}
+	text := c.fill()
+	c.Advance(10 * time.Second)
+	c.Cut([]int{2}, []int{0, 1})
+	c.must(c.facts(2).Put(t.Context(), "empty", "written meanwhile"))
+	c.Advance(100 * time.Millisecond)
 	c.Heal()
-	c.Advance(time.Minute)
-	if got := c.state(); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	before := view.LastWrite(t.Context(), c.facts(0))
+	r := c.restore(text, false)
+	if writes := view.LastWrite(t.Context(), c.facts(0)).Seq - before.Seq; r.Changed != 1 || writes != 1 {
+		t.Errorf("%d writes: %+v", writes, r)
 	}
 }

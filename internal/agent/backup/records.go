@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -33,8 +34,9 @@ func Restore(ctx context.Context, node records.Node, b *api.Backup, o Options, n
 		return p.Apply(ctx, f, now)
 	}
 	facts := node.Facts("")
+	maySkip := o.DryRun || door.ProveCurrent(ctx, facts)
 	plan := NewPlan(facts.Snapshot(), b.Entries, now(), func(string) bool { return o.KeepOthers }, o.Step)
-	if len(records.FreshnessOf(node).Missing) > 0 { // those may have written other values meanwhile
+	if !maySkip { // members may have written other values meanwhile
 		plan.adds = append(plan.adds, plan.equal...)
 	}
 	report := plan.Report

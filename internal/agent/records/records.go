@@ -37,6 +37,8 @@ var (
 	QueryNames = Kind{Name: "query-names", Lower: true, Max: 16384}
 	Externals  = Kind{Name: "hearsay/nodes", Visible: true}
 	Tags       = Kind{Name: "tags", TTL: 10 * time.Second}
+	// Deletions wait for the initial sync of the agent that has accepted them.
+	Deletions = Kind{Name: "deletions", Max: 1024}
 	// Backups says when the next backup is due.
 	Backups = Kind{Name: "backups"}
 	// Pruned outlast the time for which a node remembers a member that has left.

@@ -1,0 +1,98 @@
+// Package deferred finishes the deletions that an agent has accepted before its initial sync.
+//
+// Such a deletion cannot name the keys that have yet to arrive. So the agent stores the request as a record, which
+// outlasts a restart. After the sync it deletes what was written before that record.
+package deferred
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// Deletion is the deregistration of an external node or a part of it. If Node is empty, it is the deletion of all keys
+// that begin with Prefix.
+type Deletion struct {
+	Prefix  []byte `json:"prefix,omitempty"` // a key need not be UTF-8
+	Node    string `json:"node,omitempty"`
+	Service string `json:"service,omitempty"`
+	Check   string `json:"check,omitempty"`
+}
+
+// Node is the node of the agent.
+type Node interface {
+	records.Node
+	Self() view.Member
+}
+
+// keysOf returns how the keys of a node's records begin.
+func keysOf(node Node) string { return node.Self().ID.String() + "/" }
+
+// Add stores a deletion in the place of an equal one. It must come before the deletion of what the agent has, since the
+// sync may end between the two. Errors are those of [records.Table.Put].
+func Add(ctx context.Context, node Node, d Deletion) error {
+	key := fmt.Sprintf("%s%.16x", keysOf(node), sha256.Sum256(fmt.Appendf(nil, "%q", d)))
+	undecoded := func(_, text string) (string, error) { return text, nil }
+	return records.New(records.Deletions, node, undecoded, nil).Put(ctx, key, d)
+}
+
+// Finish carries out the stored deletions of a node that has synced, and returns how many keys it has deleted. spell returns
+// a name as the external node that has it is spelled. It fails only if ctx or the node ends, and the next call then does the rest.
+func Finish(ctx context.Context, node Node, spell func(string) string) (deleted int, err error) {
+	stored := records.Deletions.Facts(node)
+	for record := range stored.Snapshot().Below(keysOf(node)) {
+		d, err := records.JSON[Deletion](record.Key, record.Value)
+		if err != nil {
+			continue
+		}
+		var count int
+		if d.Node == "" {
+			count, err = door.DeleteOlder(ctx, node.Facts(""), d.userKeys(node), record.Time)
+		} else {
+			d.Node = spell(d.Node)
+			count, err = door.DeleteOlder(ctx, records.Externals.Facts(node), d.externalKeys(node, record.Time), record.Time)
+		}
+		deleted += count
+		if err == nil {
+			_, err = stored.Delete(ctx, record.Key)
+		}
+		if err != nil {
+			return deleted, err
+		}
+	}
+	return deleted, nil
+}
+
+// userKeys returns the keys below the prefix, without those that hold external nodes.
+func (d *Deletion) userKeys(node Node) (keys []string) {
+	for f := range node.Facts("").Snapshot().Below(string(d.Prefix)) {
+		name, below := strings.CutPrefix(f.Key, records.Externals.Name+"/")
+		if !below || !services.IsExternal(&view.Fact{Key: name, Value: f.Value}) {
+			keys = append(keys, f.Key)
+		}
+	}
+	return keys
+}
+
+// externalKeys returns the keys of a deregistration; none if another member has registered a part of it since. That member has
+// not written the unchanged parts again, so a service could otherwise lose its checks.
+func (d *Deletion) externalKeys(node Node, requested time.Time) []string {
+	now, self := records.Externals.Facts(node).Snapshot(), node.Self().ID
+	keys := services.ExternalDeletes(now.Below(services.ExternalKeys(d.Node)), d.Service, d.Check)
+	isRenewed := func(key string) bool {
+		f, _ := now.Get(key)
+		return f.Dot.Origin != self && !f.Time.Before(requested)
+	}
+	if slices.ContainsFunc(keys, isRenewed) {
+		return nil
+	}
+	return keys
+}
