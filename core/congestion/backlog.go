@@ -16,6 +16,7 @@ type backlog struct {
 	since, until member.Time
 
 	last   answer      // on any stream
+	moved  member.Time // when that came, or the ack of a chunk
 	passed member.Time // when the last ping was sent that a stream has answered promptly
 }
 
@@ -25,6 +26,7 @@ const silentPeriods = 120
 // OnStreamDelay notes how long a ping has taken behind the frames of a stream.
 func (c *Control) OnStreamDelay(now member.Time, id member.NodeID, took time.Duration) {
 	c.backlog.last = answer{id, now, took}
+	c.backlog.moved = now
 	switch b := &c.backlog; {
 	case !c.streamIsLate(now, id, took): // those that are still late will prolong it
 		b.first, b.until = member.NodeID{}, min(b.until, now.Add(c.periods(unansweredPeriods)))
@@ -57,6 +59,16 @@ func (c *Control) OnStreamWait(now member.Time, id member.NodeID, waited time.Du
 		b.delay, b.proven = waited, now
 	}
 	c.prolongBacklog(now, min(c.periods(2)+2*waited, c.periods(unansweredPeriods)))
+	if c.streamsStarve(now, waited) {
+		c.onMeasuredDeficit(now, c.overall.Mean)
+	}
+}
+
+// streamsStarve reports whether no stream has delivered anything for some time, while messages pass a queue. TCP backs off where
+// datagrams do not, so these can take a whole link and lose little. The deficit is then that of the streams, which give no samples.
+func (c *Control) streamsStarve(now member.Time, waited time.Duration) bool {
+	flowing := now.Sub(c.drain.heard) < c.cfg.Period
+	return flowing && c.queue.late.all && now.Sub(c.backlog.moved) >= waited && !c.deficit.verdict.Running(now)
 }
 
 func (c *Control) streamIsLate(now member.Time, id member.NodeID, took time.Duration) bool {
@@ -95,8 +107,7 @@ func (c *Control) backlogged(now member.Time) bool { return now < c.backlog.unti
 // OnDetourBacklog notes that the datagrams to most peers have waited on streams for some time. That is a deficit, which the
 // delivery rate would show much later, since the acks wait, too.
 func (c *Control) OnDetourBacklog(now member.Time, waited time.Duration) {
-	c.deficit.notify.Start(now, c.periods(notifyPeriods))
-	c.onDeficit(now, min(waited, c.cfg.Period))
+	c.onMeasuredDeficit(now, min(waited, c.cfg.Period))
 	c.becomeDelayed(now)
 	c.collapse(now)
 }

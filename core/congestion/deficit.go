@@ -95,6 +95,7 @@ func (c *Control) OnSent(now member.Time, id member.NodeID, lane wire.Lane) {
 func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
 	if ack.Lane == wire.LaneBulk { // streams go on sending what they have taken
 		c.drain.postpone(now)
+		c.backlog.moved = now
 	}
 	m, peers := c.deficit.meter(ack.Lane), c.cfg.Peers()
 	m.ackers.add(id, peers)
@@ -113,8 +114,7 @@ func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
 	grows := (m.growth == c.cfg.Period || deep) && c.queue.late.all
 	if overflows || grows {
 		*m = meter{rate: m.rate}
-		c.deficit.notify.Start(now, c.periods(notifyPeriods))
-		c.onDeficit(now, min(m.rate.trip, c.overall.Timeout())) // probes do not wait in the buffers of streams
+		c.onMeasuredDeficit(now, min(m.rate.trip, c.overall.Timeout())) // probes do not wait in the buffers of streams
 	}
 }
 
@@ -148,6 +148,12 @@ func (c *Control) OnNotice(now member.Time) {
 	if sharesQueue && !slowed {
 		c.onDeficit(now, c.overall.Mean)
 	}
+}
+
+// onMeasuredDeficit takes a deficit that this node has seen itself, and tells the peers of it.
+func (c *Control) onMeasuredDeficit(now member.Time, trip time.Duration) {
+	c.deficit.notify.Start(now, c.periods(notifyPeriods))
+	c.onDeficit(now, trip)
 }
 
 // onDeficit begins or renews the verdict.
