@@ -46,10 +46,10 @@ func (c *Control) streamDelay(now member.Time) time.Duration {
 }
 
 // OnStreamWait notes for how long a ping or a chunk on a stream has had no answer. The stream may be broken, so that counts only
-// if datagrams are late, too, or there has just been a backlog. Either way the queue may be so long that no answers come.
+// if datagrams pass a queue, too, or there has just been a backlog. Either way the queue may be so long that no answers come.
 func (c *Control) OnStreamWait(now member.Time, id member.NodeID, waited time.Duration) {
 	b := &c.backlog
-	queued := c.queue.delayed.Running(now) || (c.queue.former != 0 && c.queue.recovery.Running(now))
+	queued := c.queue.delayed.Running(now) || (c.queue.former != 0 && c.queue.recovery.Running(now)) || c.shortQueueStands(now)
 	lately := c.wasBacklogged(now) && now.Sub(b.proven) < c.periods(silentPeriods)
 	counts := queued || lately
 	if !counts || !c.streamIsLate(now, id, waited) || !c.allStreamsLate(id) {
@@ -68,7 +68,8 @@ func (c *Control) OnStreamWait(now member.Time, id member.NodeID, waited time.Du
 // datagrams do not, so these can take a whole link and lose little. The deficit is then that of the streams, which give no samples.
 func (c *Control) streamsStarve(now member.Time, waited time.Duration) bool {
 	flowing := now.Sub(c.drain.heard) < c.cfg.Period
-	return flowing && c.queue.late.all && now.Sub(c.backlog.moved) >= waited && !c.deficit.verdict.Running(now)
+	queued := c.queue.late.all || c.shortQueueStands(now)
+	return flowing && queued && now.Sub(c.backlog.moved) >= waited && !c.deficit.verdict.Running(now)
 }
 
 func (c *Control) streamIsLate(now member.Time, id member.NodeID, took time.Duration) bool {

@@ -56,6 +56,9 @@ func (c *Control) queuing(now member.Time) bool {
 	return c.burst.least >= queueSign && now.Sub(c.burst.answered) < c.cfg.Period
 }
 
+// shortQueueStands is queuing without the waits that jitter explains.
+func (c *Control) shortQueueStands(now member.Time) bool { return c.queuing(now) && !c.jitters() }
+
 // Unqueued reports whether the last answer is recent, and has passed no queue.
 func (c *Control) Unqueued(now member.Time) bool {
 	return c.burst.queued < queueSign && now.Sub(c.burst.answered) < c.periods(2)

@@ -108,7 +108,7 @@ func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
 	}
 	m.add(s, c.leastDelivered(now), c.cfg.Period)
 	shared := m.ackers.all || 2*s.delivered*peers < s.sent // otherwise all other peers may be dead
-	queued := c.queue.possible() || (c.queuing(now) && !c.jitters())
+	queued := c.queue.possible() || c.shortQueueStands(now)
 	overflows := m.shortfall == shortfallMax && shared && queued
 	deep := 2*m.rate.trip >= c.periods(3) && m.leaps >= 2 && m.shortfall > 0 // a third sample would take seconds
 	grows := (m.growth == c.cfg.Period || deep) && c.queue.late.all

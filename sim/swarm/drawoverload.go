@@ -19,11 +19,6 @@ const (
 	burstRoom = 4
 	// queueMin is the shortest queue of a bottleneck. It loses packets before any is late.
 	queueMin = 20 * time.Millisecond
-	// queueBytesMin is the least that a full link holds: four full packets. A shorter queue is a known limit.
-	queueBytesMin = 6000
-	// Values above datagramValue get a queue of streamQueueMin. On a shorter one nodes take their starved streams for broken, which is a known limit.
-	datagramValue  = 900
-	streamQueueMin = second / 5
 )
 
 // overloaded reports whether a seed draws an overload. It has dice of its own, which leave the other kinds as they are.
@@ -40,14 +35,11 @@ func (d *drawing) overloads(limits Limits) {
 	if limits.Services || d.percent(20) {
 		f.instances()
 	}
-	size := f.steadyWork()
+	f.steadyWork()
 	f.at = formedAfter + 30*second
 	limit := Fault{At: f.at, Op: []Op{bottleneck, bottleneck, quota}[d.below(3)], For: forGood, Count: roomy + d.below(200)}
 	if limit.Op == bottleneck {
 		limit.Delay, limit.Size = d.scale(queueMin, 2*time.Second), linkMin
-		if size > datagramValue {
-			limit.Delay = max(limit.Delay, streamQueueMin)
-		}
 	} else {
 		limit.Share = coresMin
 	}
@@ -65,9 +57,9 @@ func (d *drawing) overloads(limits Limits) {
 	s.until(min(f.at, Duration(cmp.Or(limits.Horizon, horizonMax))))
 }
 
-// steadyWork lets each node write every few seconds, and some also send messages or change their metadata. It
-// returns the size of the values. The larger ones travel on streams.
-func (f *fleet) steadyWork() (size int) {
+// steadyWork lets each node write every few seconds, and some also send messages or change their metadata.
+// The larger values travel on streams.
+func (f *fleet) steadyWork() {
 	every, size := []Duration{3 * second, 5 * second, 6 * second}[f.below(3)], []int{8, 8, 200, 600, 1200, 4000}[f.below(6)]
 	for _, node := range f.alive {
 		w := Write{At: f.within(every), Node: node, Do: share, Key: key2(node), Len: size, Every: every, Visible: true}
@@ -79,7 +71,6 @@ func (f *fleet) steadyWork() (size int) {
 			f.s.Workload = append(f.s.Workload, Write{At: f.within(every), Node: node, Do: []string{put, send}[f.below(2)], Key: "a", Len: size, Every: every})
 		}
 	}
-	return size
 }
 
 // tooMuch draws one cause of overload, and returns how long it lasts.
@@ -91,9 +82,6 @@ func (f *fleet) tooMuch(limit Fault) Duration {
 		fault.Op, fault.For = standstill, f.scale(time.Second, 20*time.Second)
 	case 2:
 		limit.At, limit.For, limit.Count = fault.At, fault.For, 20+f.below(100)
-		if limit.Op == bottleneck {
-			limit.Delay = max(limit.Delay, queueBytesMin*second/Duration(linkMin*f.s.Nodes))
-		}
 		fault = limit
 	case 3:
 		fault.Op, fault.Node = throttle, f.one(f.alive)
