@@ -77,6 +77,7 @@ func (j *joining) follow() (outdated bool) {
 			if unloaded := j.awaitHosts(); unloaded {
 				return true
 			}
+			j.step((*services.Machine).Salvage)
 			j.served = true
 		}
 		j.report(err)

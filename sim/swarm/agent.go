@@ -176,6 +176,7 @@ func (a *agent) awaitHosts() {
 		a.later(100*time.Millisecond, a.awaitHosts)
 		return
 	}
+	a.step((*services.Machine).Salvage)
 	a.following, a.loaded = false, a.lens.Machine.Loading().Err == nil
 	if a.loaded {
 		a.onLoad()

@@ -9,7 +9,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
-	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/sim/internal/offers"
 )
@@ -229,26 +228,7 @@ func (d *discovery) onLoad(slot int) {
 		o := &d.hosts[owner]
 		return o.agent != nil && o.loaded < h.begun && o.begun < h.begun && live(owner)
 	}
-	excused := func(owner int) bool {
-		hasWaited := !h.agent.now().Before(h.agent.hostsUntil)
-		return d.oracle.Except(oracle.SpreadInPart, hasWaited && d.sharesPart(slot, owner, live))
-	}
-	d.offers.Loaded(slot, d.shown(h.agent, true), witnesses, steady, excused)
-}
-
-// sharesPart reports whether an agent has only a part of an owner's change, and a live one that was loaded before
-// its start has the same part. That one still shows the state before, but cannot pass it on: no member keeps
-// replaced values.
-func (d *discovery) sharesPart(slot, owner int, live func(slot int) bool) bool {
-	v := d.version(slot, owner)
-	if v == (offers.Version{}) || d.offers.IsWhole(owner, v) {
-		return false
-	}
-	return slices.ContainsFunc(d.roster.slots, func(other int) bool {
-		h := &d.hosts[other]
-		earlier := h.agent != nil && h.agent.loaded && h.loaded <= d.hosts[slot].begun
-		return earlier && other != owner && live(other) && d.version(other, owner) == v
-	})
+	d.offers.Loaded(slot, d.shown(h.agent, true), witnesses, steady)
 }
 
 // witnesses returns the instances of the agents that have been loaded since a time, and are wanted.

@@ -1,17 +1,19 @@
 package swarm
 
 import (
+	"bytes"
 	"os"
 	"testing"
-
-	"github.com/hearsay-gossip/hearsay/internal/oracle"
 )
 
-func TestANewAgentWaitsForAChangeThatHasSpreadInPart(t *testing.T) {
+func TestANewAgentGetsTheServicesOfAHostWhoseChangeIsStuck(t *testing.T) {
 	text, err := os.ReadFile("../testdata/regressions/start-beside-half-a-change.json")
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The path stays broken for longer than a new agent waits.
+	text = bytes.Replace(text, []byte(`"15s"`), []byte(`"70s"`), 1)
+	text = bytes.Replace(text, []byte(`"3m56s"`), []byte(`"5m"`), 1)
 	s, err := Parse(text)
 	if err != nil {
 		t.Fatal(err)
@@ -20,7 +22,7 @@ func TestANewAgentWaitsForAChangeThatHasSpreadInPart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if count := result.tally.Exceptions[oracle.SpreadInPart]; result.Violation != nil || count != 0 {
-		t.Errorf("the exception was needed %d times; violation: %v", count, result.Violation)
+	if result.Violation != nil {
+		t.Error(result.Violation)
 	}
 }

@@ -31,9 +31,10 @@ type host struct {
 	since     time.Time // when it stopped being reachable; zero while it is
 	// hidden is set if the member has left, or another node has taken its name. No answer shows it.
 	hidden bool
-	// withheld is set while its services are not shown; see withheld.go.
-	withheld bool
-	timer    timer // for the end of the doubt, and of leases
+	// withheld is set while its services are not shown, and salvaged while they are pieced together; see withheld.go.
+	withheld, salvaged bool
+	memberReach        reach // what its reach is unless it is salvaged
+	timer              timer // for the end of the doubt, and of leases
 
 	buckets [buckets]*bucket
 }

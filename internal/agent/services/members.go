@@ -119,14 +119,16 @@ func (s *members) onMember(c Cluster, id member.NodeID) *host {
 	if m.State == member.Left { // which services depart with it depends on all that came before
 		s.finish()
 	}
-	n := s.nodeOf(&m)
+	n, r := s.nodeOf(&m), reachOf(&m)
 	if h := s.hosts.byKey[key]; h != nil {
+		r = h.reachFor(r)
 		n.Meta = h.node.Meta
 		if m.Live() {
 			n.role = h.node.role
 		}
 	}
-	h := s.hosts.set(key, n, reachOf(&m))
+	h := s.hosts.set(key, n, r)
+	h.memberReach = reachOf(&m)
 	s.hosts.setClaim(h, claimOf(&m))
 	s.hosts.setAddr(h, m.Addr)
 	s.hosts.suspect(h, m.Confirmed)

@@ -110,12 +110,6 @@ func (c *Checker) State(node int) int { return len(c.owners[node].states) - 1 }
 // Published notes that a version of a node's metadata stands for a state.
 func (c *Checker) Published(node int, v Version, state int) { c.owners[node].published[v] = state }
 
-// IsWhole reports whether a version of a node's metadata stands for a state, and not for a part of a change.
-func (c *Checker) IsWhole(node int, v Version) bool {
-	_, whole := c.owners[node].published[v]
-	return whole
-}
-
 // Heard notes which version of an owner's metadata a node has now. After the owner has started from an
 // old disk, that of its earlier run can come for a moment.
 func (c *Checker) Heard(node, owner int, v Version) {
@@ -257,14 +251,14 @@ func (c *Checker) compare(node int, a *App, st Standing, mine, answers []Shown) 
 
 // Loaded checks D6 for an agent that has just become loaded. has are its instances, the lost ones too.
 // It need not have those that some of witnesses, the answers of the loaded members now, lack, nor those
-// of owners that are not steady. excused is asked last, and only about an owner whose instance is missing.
-func (c *Checker) Loaded(node int, has []Shown, witnesses [][]Shown, steady, excused func(owner int) bool) {
+// of owners that are not steady.
+func (c *Checker) Loaded(node int, has []Shown, witnesses [][]Shown, steady func(owner int) bool) {
 	for _, s := range c.readers[node].expected {
 		o := &c.owners[s.Owner]
 		is, there := o.states[len(o.states)-1].services[s.ID]
 		missing := there && is.Port == s.Port && steady(s.Owner) && find(has, s) < 0 &&
 			!slices.ContainsFunc(witnesses, func(answers []Shown) bool { return find(answers, s) < 0 })
-		if missing && !excused(s.Owner) {
+		if missing {
 			c.fail(check.D6, node, "it says that it is loaded, and lacks %v", s)
 		}
 	}
