@@ -2,8 +2,11 @@ package agent
 
 import (
 	"context"
+	"net"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
+	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -22,9 +25,23 @@ func (c *Config) claimData(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.DataDir, err = c.share(ring).Claim(ctx, c.Logger)
+	share := c.share(ring)
+	share.IsGone = func(owner string) bool { return isUninstalled(ctx, owner, share.Owner) }
+	c.DataDir, err = share.Claim(ctx, c.Logger)
 	c.DataOwner = ""
 	return err
+}
+
+// ownerLookup bounds the questions about a former owner. With the wait for its agent, it fits the chart's liveness probe.
+const ownerLookup = 8 * time.Second
+
+// isUninstalled reports whether a Helm release is gone. Its name as an owner is that of its Service, which
+// exists for as long as the release does, whatever becomes of the pods.
+func isUninstalled(ctx context.Context, owner, own string) bool {
+	ctx, cancel := context.WithTimeout(ctx, ownerLookup)
+	defer cancel()
+	dns := resolve.System{Resolver: net.DefaultResolver}
+	return resolve.InPod(dns) && resolve.IsServiceGone(ctx, dns, owner, own)
 }
 
 // findData is claimData for a program that only reads.

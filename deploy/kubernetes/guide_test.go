@@ -219,6 +219,13 @@ func (o *operator) playReinstall() {
 	_, withOldKey, _ := strings.Cut(o.section("install.md", "Kubernetes", 1)[0], "\n")
 	o.run(uninstall + "\nrm -r secret; mv first secret\n" + withOldKey + " " + o.apart())
 	o.wantWhole(first, "first")
+
+	renamed := *o
+	renamed.release = "renamed"
+	o.run(`helm get values hearsay -o yaml > values.yaml
+helm uninstall hearsay --wait --cascade foreground
+helm install renamed deploy/kubernetes/hearsay --wait --values values.yaml`)
+	renamed.wantWhole(first, "first")
 }
 
 func (o *operator) playMemberOutside() {

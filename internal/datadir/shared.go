@@ -34,6 +34,10 @@ type Share struct {
 	Root    string
 	Owner   string
 	Cluster seal.ClusterID
+	// IsGone reports whether another owner is known to be uninstalled. It may be nil.
+	IsGone func(owner string) bool
+
+	former string // the name of an installation whose claim has ended
 }
 
 func (s Share) name() string { return url.QueryEscape(s.Owner) + "@" + s.Cluster.String() }
@@ -56,13 +60,35 @@ func (s Share) Find() (dir string, settled bool, err error) {
 		return "", false, fmt.Errorf("data directory: %w", err)
 	case strings.TrimSpace(string(owner)) == s.name():
 		return s.Root, true, nil
+	case s.former != "" && strings.TrimSpace(string(owner)) == s.former:
+		return s.Root, false, nil
 	}
 	return s.subdirectory(), true, nil
 }
 
+// endedClaim returns the name of the installation that has the root, if this one succeeds it: that one has the same
+// cluster and is gone, and this one has no data of its own.
+func (s Share) endedClaim() string {
+	if _, err := os.Stat(s.subdirectory()); err == nil || s.IsGone == nil {
+		return ""
+	}
+	text, _ := os.ReadFile(filepath.Join(s.Root, ownerFile)) // Find reports the error
+	name := strings.TrimSpace(string(text))
+	escaped, isOurs := strings.CutSuffix(name, "@"+s.Cluster.String())
+	owner, err := url.QueryUnescape(escaped)
+	if err != nil || !isOurs || owner == s.Owner || !s.IsGone(owner) {
+		return ""
+	}
+	return name
+}
+
 // Claim returns the data directory, and takes the root if that is free. An agent of the same cluster that runs there
-// without an owner is this one's predecessor if it ends soon, and otherwise another installation.
+// without an owner, or for one that is gone, is this one's predecessor if it ends soon, and otherwise another installation.
 func (s Share) Claim(ctx context.Context, log *slog.Logger) (string, error) {
+	s.former = s.endedClaim()
+	if s.former != "" {
+		log.Info("the owner of the data directory is no longer installed", "dir", s.Root, "owner", s.former)
+	}
 	dir, err := s.tryClaim()
 	if errors.Is(err, snapshot.ErrLocked) {
 		log.Info("waiting for the agent that uses the data directory to end", "dir", s.Root, "limit", predecessorWait)

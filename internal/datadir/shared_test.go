@@ -27,3 +27,29 @@ func TestAnAgentWithoutAnOwnerLeavesItsDataOnlyToASuccessor(t *testing.T) {
 		})
 	}
 }
+
+func TestAnInstallationSucceedsOnlyOneOfItsClusterThatIsGone(t *testing.T) {
+	root := t.TempDir()
+	for i, c := range []struct {
+		owner, gone string
+		cluster     byte
+		inherits    bool
+	}{
+		{"old.ns", "", 1, true},
+		{"second.ns", "", 1, false},
+		{"second.ns", "old.ns", 1, false}, // it has data of its own
+		{"stranger.ns", "old.ns", 2, false},
+		{"new.ns", "old.ns", 1, true},
+		{"new.ns", "", 1, true},
+		{"old.ns", "", 1, false},
+	} {
+		share := Share{Root: root, Owner: c.owner, Cluster: seal.ClusterID{c.cluster}, IsGone: func(owner string) bool { return owner == c.gone }}
+		dir, err := share.Claim(t.Context(), slog.New(slog.DiscardHandler))
+		if err != nil || (dir == root) != c.inherits {
+			t.Fatalf("start %d: %s, %v", i, dir, err)
+		}
+		if err := snapshot.OS().MkdirAll(dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
