@@ -301,7 +301,7 @@ func (a *Agent) serve(at listeners, token string) error {
 		ListLeft: a.cfg.ListLeft, Hosts: a.cfg.HTTPHosts, RequireToken: a.cfg.RequireToken, Pprof: a.cfg.Pprof, Demo: a.cfg.Demo,
 		Tokens: a.tokens, Audit: a.audit, ConnsPerClient: a.cfg.HTTPMaxConnsPerClient, WriteNetworks: writers,
 		Federation: a.federation, Queries: a.queries, Diagnose: a.doctor.Diagnose, Proof: proof,
-		Freshness: a.node.Freshness, MaxStale: a.cfg.MaxStale, KVCopies: a.cfg.kvCopies(),
+		Freshness: a.node.Freshness, MaxStale: a.cfg.MaxStale, KVCopies: a.cfg.kvCopies(), StrictChecks: a.cfg.StrictChecks,
 	})
 	a.http.SetToken(token)
 	a.serveGateway()

@@ -32,10 +32,11 @@ const rewriteMax = time.Minute
 
 // serviceFiles reads the files of a directory, and hands them to [servicedir.Apply] when they change.
 type serviceFiles struct {
-	dir  string // empty: there are no files
-	own  *catalog.Own
-	log  *slog.Logger
-	tags atomic.Pointer[map[string][]string] // of the services by ID, for readers that must not wait for a file
+	dir    string // empty: there are no files
+	strict bool   // see [Config.StrictChecks]
+	own    *catalog.Own
+	log    *slog.Logger
+	tags   atomic.Pointer[map[string][]string] // of the services by ID, for readers that must not wait for a file
 	// invalid has the names of the files in which the last load has refused a definition.
 	invalid  atomic.Pointer[[]string]
 	unlisted atomic.Bool // the directory could not be read at the last attempt
@@ -85,7 +86,7 @@ func (f *serviceFiles) update(restore bool) error {
 		f.applied = nil
 	}
 	var result servicedir.Result
-	services.Enter(f.own, func(m *services.Machine) { result = servicedir.Apply(m, files, f.applied) })
+	services.Enter(f.own, func(m *services.Machine) { result = servicedir.Apply(m, files, f.applied, f.strict) })
 	f.applied, f.awaited = result.Applied, result.Awaited
 	if f.dir != "" {
 		f.report(&result)
@@ -165,7 +166,7 @@ func (f *serviceFiles) readFile(path string) serviceFile {
 	if before := f.read[path]; sum == before.sum {
 		return before
 	}
-	file, warnings := servicedir.Parse(path, content)
+	file, warnings := servicedir.Parse(path, content, f.strict)
 	for _, w := range warnings {
 		f.log.Warn("problem in a definition of services", "file", path, "warning", w)
 	}

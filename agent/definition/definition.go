@@ -17,22 +17,22 @@ var ErrMesh = errors.New("hearsay has no service mesh: that needs a certificate 
 // Service reads the body of a registration of a service. Errors are [*Error], [ErrMesh] and
 // [catalog.ErrCommand].
 func Service(body []byte) (out catalog.Registration, warnings []Warning, err error) {
-	return read(body, (*reader).serviceWithoutMesh)
+	return read(body, false, (*reader).serviceWithoutMesh)
 }
 
 // Check reads the body of a registration of a check. Errors are those of [Service].
 func Check(body []byte) (out catalog.Definition, warnings []Warning, err error) {
-	return read(body, (*reader).check)
+	return read(body, false, (*reader).check)
 }
 
 // Node reads the body of a registration of a node that runs no agent. Errors are those of
 // [Service].
 func Node(body []byte) (out catalog.External, warnings []Warning, err error) {
-	return read(body, (*reader).node)
+	return read(body, false, (*reader).node)
 }
 
 // read reads a JSON text, and returns all errors in it.
-func read[T any](body []byte, f func(*reader, *object) T) (out T, warnings []Warning, err error) {
+func read[T any](body []byte, strict bool, f func(*reader, *object) T) (out T, warnings []Warning, err error) {
 	text, err := plaintext.Decode(body)
 	if err != nil {
 		return out, nil, err
@@ -41,7 +41,7 @@ func read[T any](body []byte, f func(*reader, *object) T) (out T, warnings []War
 	if err != nil {
 		return out, nil, err
 	}
-	var r reader
+	r := reader{strict: strict}
 	out = f(&r, r.object("the body", v))
 	return out, r.warnings, r.err()
 }
@@ -52,9 +52,7 @@ func (r *reader) serviceWithoutMesh(o *object) catalog.Registration {
 		r.errs = append(r.errs, ErrMesh)
 	}
 	out, _, unread := r.service(o)
-	for _, key := range append(misspeltChecks(o), unread...) { // other unknown keys may be those of a newer Consul
-		r.warn(key.at, "the unknown key %q seems to hide a check, which has no effect", key.name)
-	}
+	r.reportHidden(append(misspeltChecks(o), unread...))
 	return out
 }
 
@@ -116,7 +114,7 @@ func (r *reader) service(o *object) (out catalog.Registration, checks []part, un
 		r.unknown(k, "a check")
 		if len(r.errs) == before && reflect.ValueOf(d).IsZero() {
 			r.doubt(v.at, "an empty check has no effect")
-			unread = append(unread, slices.DeleteFunc(k.rest(), func(f field) bool { return f.value.isEmpty() })...)
+			unread = append(unread, slices.DeleteFunc(k.rest(), func(f field) bool { return !f.counts() })...)
 			continue
 		}
 		out.Checks, checks = append(out.Checks, d), append(checks, part{v.at, len(r.errs) > before})
@@ -223,6 +221,7 @@ func (r *reader) node(o *object) catalog.External {
 			Status: catalog.Status(k.text("status")), Output: k.raw("output"), ServiceID: k.text("serviceid"), Declared: r.declared(k),
 		})
 	}
+	r.reportHidden(misspeltChecks(o))
 	return out
 }
 

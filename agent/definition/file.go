@@ -15,6 +15,7 @@ const FileMax = 16 << 20
 
 // File is a configuration file of Consul.
 type File struct {
+	hinged
 	Services []catalog.Registration
 	Checks   []catalog.Definition // of the node, or of services in other files
 	Warnings []Warning
@@ -66,8 +67,10 @@ func problemOf(err error) string {
 //
 // What Consul loads is no error, unless it exceeds a limit of files: see [FileMax]. If it cannot
 // have the same effect here, there is a warning.
-func Read(source string, data []byte) (File, error) {
-	r := fileReader{reader: reader{isFile: true}, source: source}
+func Read(source string, data []byte) (File, error) { return readFile(source, data, false) }
+
+func readFile(source string, data []byte, strict bool) (File, error) {
+	r := fileReader{reader: reader{isFile: true, strict: strict}, source: source}
 	if len(data) > FileMax {
 		return r.out, position{1, 1}.errorf("the file has more than %d bytes; split it", FileMax)
 	}

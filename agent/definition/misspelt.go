@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
@@ -11,18 +13,44 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/typo"
 )
 
-// An unknown key is only a warning. But if it hides a check, the service would pass unchecked. So a check that
-// is always critical stands in for the hidden one.
+// An unknown key is only a warning, since it may be one of a newer Consul. But if it hides a check, the service would
+// pass unchecked. So in a file, a check that is always critical stands in for the hidden check of a service.
+//
+// A strict reader also adds a stand-in for a check of the node, refuses such a request, and recognizes a check under any key.
 
-// misspeltChecks returns the unknown fields of an object that are one typing error away from check or checks.
+// misspeltChecks returns the unknown fields of an object that seem to hide a check.
 func misspeltChecks(o *object) (found []field) {
 	for _, f := range o.rest() {
 		near := typo.Near(plain(f.name), "check") || typo.Near(plain(f.name), "checks")
-		if near && !f.value.isEmpty() {
+		hides := near || (o.r.strict && looksLikeCheck(f.value))
+		if hides && f.counts() {
 			found = append(found, f)
 		}
 	}
 	return found
+}
+
+// counts reports whether an unknown field is meant to have an effect. JSON has no comments, so people write "#check".
+func (f field) counts() bool {
+	return !f.value.isEmpty() && !strings.HasPrefix(f.name, "#") && !strings.HasPrefix(f.name, "/")
+}
+
+// looksLikeCheck reports whether a value, or an element of it, has one of the keys without which no check is valid.
+func looksLikeCheck(v value) bool {
+	return slices.ContainsFunc(v.list, looksLikeCheck) || slices.ContainsFunc(v.fields, func(f field) bool {
+		return slices.Contains([]string{"interval", "ttl", "aliasservice", "aliasnode"}, plain(f.name))
+	})
+}
+
+// reportHidden warns of the keys of a request that seem to hide a check. A strict reader fails.
+func (r *reader) reportHidden(keys []field) {
+	report := r.warn
+	if r.strict {
+		report = r.fail
+	}
+	for _, key := range keys {
+		report(key.at, "the unknown key %q seems to hide a check, which has no effect", key.name)
+	}
 }
 
 // standIn returns the check for a service, or for the node, that has a misspelt key.
@@ -41,8 +69,8 @@ func (r *fileReader) addStandIns(key field) {
 	if key.value.kind == isList {
 		checks = key.value.list
 	}
-	var quiet reader // an unknown key causes no errors
-	done := make(map[string]bool)
+	var quiet reader                       // an unknown key causes no errors
+	done := map[string]bool{"": !r.strict} // a stand-in for the node takes all its services out
 	for _, v := range checks {
 		if id := quiet.object(key.name, v).text("serviceid"); v.kind == isObject && !done[id] {
 			done[id] = true

@@ -12,3 +12,15 @@ func TestARequestIsWarnedOfAKeyThatHidesACheck(t *testing.T) {
 		}
 	}
 }
+
+func TestAStrictReaderRefusesARequestThatHidesACheck(t *testing.T) {
+	for field, refused := range map[string]bool{
+		`"Chek": {"TTL": "1h"}`: true, `"HealthChecks": [{"TCP": ":1", "Interval": "1s"}]`: true, `"Novel": {"A": 1}`: false, `"Chek": null`: false,
+	} {
+		_, _, ofService := inside{}.ServiceReader(true)([]byte(`{"Name": "web", ` + field + `}`))
+		_, _, ofNode := inside{}.NodeReader(true)([]byte(`{"Node": "n", ` + field + `}`))
+		if (ofService != nil) != refused || (ofNode != nil) != refused {
+			t.Errorf("%s: %v; %v", field, ofService, ofNode)
+		}
+	}
+}

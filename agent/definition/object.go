@@ -18,6 +18,7 @@ type reader struct {
 	errs     []error
 	warnings []Warning
 	isFile   bool // the text is a file, and not a request of a program
+	strict   bool // see misspelt.go
 }
 
 // Warning is something in a text that has no effect, or perhaps not the intended one.

@@ -15,6 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 )
 
 // consulAgentServices serves the services and checks of this agent.
@@ -138,7 +139,7 @@ func (h *consulAgentServices) register(w http.ResponseWriter, r *http.Request) e
 	if err != nil {
 		return err
 	}
-	registration, err := registrationOf(h.cfg.Logger, w, r, definition.Service)
+	registration, err := registrationOf(h.cfg.Logger, w, r, hinge.Open(definition.File{}).ServiceReader(h.cfg.StrictChecks))
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -182,7 +183,7 @@ func (h *consulCatalog) datacenters(w http.ResponseWriter, _ *http.Request) erro
 // register adds a node that runs no agent, or adds services and checks to such a node. On a member it
 // can only override tags.
 func (h *consulCatalog) register(w http.ResponseWriter, r *http.Request) error {
-	external, err := registrationOf(h.cfg.Logger, w, r, definition.Node)
+	external, err := registrationOf(h.cfg.Logger, w, r, hinge.Open(definition.File{}).NodeReader(h.cfg.StrictChecks))
 	if err != nil {
 		return err
 	}

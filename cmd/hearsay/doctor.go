@@ -78,6 +78,7 @@ func (c *doctorCmd) diagnoseHost(t *terminal) (api.Diagnosis, error) {
 	}
 	diagnosis, err := agent.Diagnose(t.ctx, cfg)
 	found, invalid := c.checkRest(t)
+	diagnosis.Notes = append(diagnosis.Notes, found.Notes...)
 	diagnosis.Notes = append(diagnosis.Notes, found.Warnings...)
 	if invalid != nil {
 		for line := range strings.Lines(invalid.Error()) {

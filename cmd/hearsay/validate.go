@@ -66,7 +66,7 @@ func (c *agentCmd) checkRest(t *terminal) (found validate.Result, err error) {
 		if _, err = os.ReadDir(c.ServiceDir); err != nil {
 			err = fmt.Errorf("service-dir: %w", err)
 		} else {
-			found, err = validate.Definitions([]string{c.ServiceDir}, c.CheckCommands)
+			found, err = validate.Definitions([]string{c.ServiceDir}, c.CheckCommands, c.StrictChecks)
 		}
 	}
 	var unknown []string
@@ -82,13 +82,13 @@ func (c *validateCmd) Run(t *terminal) error {
 	var err error
 	what := ""
 	if len(c.Paths) > 0 {
-		found, err = validate.Definitions(c.Paths, true)
+		found, err = validate.Definitions(c.Paths, true, c.StrictChecks)
 	} else {
 		found, err = c.checkRest(t)
 		what, err = "settings, ", errors.Join(c.check(), err)
 	}
 	warnings := found.Warnings
-	for _, w := range warnings {
+	for _, w := range slices.Concat(found.Notes, warnings) {
 		t.warnf("%s", w)
 	}
 	if err != nil {

@@ -9,11 +9,12 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 )
 
 // Parse reads the content of a file. It returns the warnings of a broken one, too.
-func Parse(path string, content []byte) (File, []definition.Warning) {
-	says, err := definition.Read(path, content)
+func Parse(path string, content []byte, strict bool) (File, []definition.Warning) {
+	says, err := hinge.Open(definition.File{}).Read(path, content, strict)
 	if err != nil {
 		return File{Path: path, Err: errors.New(path + ": " + strings.ReplaceAll(err.Error(), "\n", "\n"+path+": "))}, says.Warnings
 	}
@@ -27,8 +28,8 @@ func Parse(path string, content []byte) (File, []definition.Warning) {
 }
 
 // Apply carries out the [Plan] for a machine, within its present step. What finds no room is a further mistake.
-func Apply(m *services.Machine, files []File, applied Applied) Result {
-	r := Plan(files, m.Declared(), applied)
+func Apply(m *services.Machine, files []File, applied Applied, strict bool) Result {
+	r := Plan(files, m.Declared(), applied, strict)
 	refused := m.Declare(r.Declared)
 	for _, id := range slices.Sorted(maps.Keys(refused)) {
 		d := r.ByID[id]

@@ -1,6 +1,7 @@
 package servicedir
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -9,24 +10,28 @@ import (
 )
 
 // Of two checks with one ID the later counts, as in Consul. If the earlier belongs to another service, that service
-// would pass unchecked. So its check runs under the ID "CHECK@SERVICE".
+// passes unchecked. So in a strict plan its check runs under the ID "CHECK@SERVICE". So does one whose ID a
+// registration over an API has taken.
 
 // merge is [definition.Merge] with those IDs. It does not change the files.
 func (p *planner) merge(files []*definition.File) *definition.Set {
-	files, checks, defined := copyChecks(files)
-	owners := make(map[string]string)               // the service that gets each ID
-	latest := make(map[string]*services.Definition) // by spareID
+	if !p.Strict {
+		return definition.Merge(files)
+	}
+	files, checks := copyChecks(files)
+	owners := make(map[string]string) // the service that gets each ID
 	for _, k := range checks {
 		owners[k.ID] = k.ServiceID
-		latest[spareID(k)] = k
+	}
+	for service, was := range p.last {
+		for _, id := range was.Requested {
+			owners[id] = service
+		}
 	}
 	var renamed []string
 	for _, k := range checks {
-		id := spareID(k)
-		_, taken := owners[id]
-		loses := owners[k.ID] != k.ServiceID || p.hasLostToUnread(k)
-		fits := !taken && len(id) <= services.IDMax
-		if loses && fits && defined[k.ServiceID] && runsUnderAnyID(latest[id]) {
+		id := spareID(k, owners)
+		if owners[k.ID] != k.ServiceID || p.hasLostToUnread(k.ServiceID, id) {
 			k.ID = id
 			renamed = append(renamed, id)
 		}
@@ -39,23 +44,22 @@ func (p *planner) merge(files []*definition.File) *definition.Set {
 	return set
 }
 
-func spareID(k *services.Definition) string { return k.ID + "@" + k.ServiceID }
-
-// runsUnderAnyID is false for a TTL check, whose application reports to the ID in the file, and for a command, which
-// the agent may not be allowed to run. Either would turn a healthy service critical.
-func runsUnderAnyID(k *services.Definition) bool {
-	kinds := k.Kinds()
-	return !slices.Contains(kinds, services.KindTTL) && !slices.Contains(kinds, services.KindCommand)
+// spareID returns "CHECK@SERVICE", or a hash of that if it is too long or taken.
+func spareID(k *services.Definition, owners map[string]string) string {
+	id := k.ID + "@" + k.ServiceID
+	if _, taken := owners[id]; taken || len(id) > services.IDMax {
+		return fmt.Sprintf("_duplicate_id:%.8x", sha256.Sum256([]byte(id)))
+	}
+	return id
 }
 
-// hasLostToUnread reports whether a check runs under its spare ID, and the other check may be in an unread file.
-func (p *planner) hasLostToUnread(k *services.Definition) bool {
-	return len(p.unread) > 0 && slices.ContainsFunc(p.last[k.ServiceID].Checks, func(was services.Definition) bool { return was.ID == spareID(k) })
+// hasLostToUnread reports whether a check of a service runs under its spare ID, and the other check may be in an unread file.
+func (p *planner) hasLostToUnread(service, spare string) bool {
+	return len(p.unread) > 0 && slices.ContainsFunc(p.last[service].Checks, func(was services.Definition) bool { return was.ID == spare })
 }
 
-// copyChecks returns copies of files, the checks of those copies in the order of [definition.Merge], and the IDs of their services.
-func copyChecks(files []*definition.File) (copies []*definition.File, checks []*services.Definition, defined map[string]bool) {
-	defined = make(map[string]bool)
+// copyChecks returns copies of files, and the checks of those copies in the order of [definition.Merge].
+func copyChecks(files []*definition.File) (copies []*definition.File, checks []*services.Definition) {
 	take := func(list *[]services.Definition) {
 		*list = slices.Clone(*list)
 		for i := range *list {
@@ -66,7 +70,6 @@ func copyChecks(files []*definition.File) (copies []*definition.File, checks []*
 		f := new(*original)
 		f.Services = slices.Clone(f.Services)
 		for i := range f.Services {
-			defined[f.Services[i].Service.ID] = true
 			take(&f.Services[i].Checks)
 		}
 		copies = append(copies, f)
@@ -74,5 +77,5 @@ func copyChecks(files []*definition.File) (copies []*definition.File, checks []*
 	for _, f := range copies {
 		take(&f.Checks)
 	}
-	return copies, checks, defined
+	return copies, checks
 }

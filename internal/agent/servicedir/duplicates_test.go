@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
@@ -18,6 +19,8 @@ func TestTwoServicesKeepTheirChecksWithOneID(t *testing.T) {
 	const both = "db:0[up@db] web:0[up]"
 	h := newHost(t)
 	h.edit("db.hcl", checkedBy("db", "up", probe), true, "db:0[up]")
+	h.edit("web.hcl", checkedBy("web", "up", probe), true, "db:0[] web:0[up]") // as in Consul
+	h.strict = true
 	h.edit("web.hcl", checkedBy("web", "up", probe), true, both)
 	for _, file := range []string{"db.hcl", "web.hcl"} {
 		valid := h.files[file]
@@ -37,24 +40,32 @@ func TestWhichCheckWithADuplicateIDIsKept(t *testing.T) {
 	for _, c := range []struct{ first, second, want string }{
 		{outer("db") + `service { name = "db" }`, outer("web") + web, "db:0[up@db] web:0[up]"},
 		{outer("web"), outer("web") + web, "web:0[up]"},
-		{outer("absent"), outer("web") + web, "web:0[up]"},
-		{checkedBy("db", "up", `ttl = "1h"`), outer("web") + web, "db:0[] web:0[up]"},
-		{checkedBy("db", "up", `args = ["true"], interval = "1h"`), outer("web") + web, "db:0[] web:0[up]"},
-		{checkedBy("db", "up", probe), outer("web") + checkedBy("web", "up@db", probe), "db:0[] web:0[up up@db]"},
-		{checkedBy("db", long, probe), checkedBy("web", long, probe), "db:0[] web:0[" + long + "]"},
+		{outer(""), outer("web") + web, "web:0[up@ up]"},
+		{checkedBy("db", "up", `ttl = "1h"`), outer("web") + web, "db:0[up@db] web:0[up]"},
+		{checkedBy("db", "up", `args = ["true"], interval = "1h"`), outer("web") + web, "db:0[up@db] web:0[up]"},
+		{checkedBy("db", "up", probe), outer("web") + checkedBy("web", "up@db", probe), "db:0[_duplicate_id] web:0[up up@db]"},
+		{checkedBy("db", long, probe), checkedBy("web", long, probe), "db:0[_duplicate_id] web:0[" + long + "]"},
 	} {
 		h := newHost(t)
+		h.strict = true
 		h.files["a.hcl"] = c.first
 		h.edit("b.hcl", c.second, true, c.want)
 	}
 }
 
+func TestAFileTakesNoCheckFromARegistrationWithStrictChecks(t *testing.T) {
+	h := newHost(t)
+	h.strict = true
+	h.register("db", services.Definition{ID: "up", TTL: time.Hour})
+	h.edit("web.hcl", web+checkWeb, true, "db:0[up] web:0[up@web]")
+}
+
 // The agent plans with the same parsed files again.
 func TestEachPlanWarnsOfADuplicateID(t *testing.T) {
-	a, _ := Parse("a.hcl", []byte(checkedBy("db", "up", probe)))
-	b, _ := Parse("b.hcl", []byte(checkedBy("web", "up", probe)))
+	a, _ := Parse("a.hcl", []byte(checkedBy("db", "up", probe)), true)
+	b, _ := Parse("b.hcl", []byte(checkedBy("web", "up", probe)), true)
 	for range 2 {
-		warnings := Plan([]File{a, b}, services.Declared{}, nil).Set.Replaced
+		warnings := Plan([]File{a, b}, services.Declared{}, nil, true).Set.Replaced
 		if len(warnings) != 1 || !strings.HasPrefix(warnings[0].Error(), "a.hcl: line 1") {
 			t.Errorf("the warnings are %v", warnings)
 		}

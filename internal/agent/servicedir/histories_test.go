@@ -97,10 +97,11 @@ func (a *author) meant() []string {
 }
 
 func TestNoHistoryOfFilesLeavesAServiceUnchecked(t *testing.T) {
-	for seed := range uint64(testsize.Pick(10, 60, 600)) {
+	for seed := range uint64(testsize.Pick(15, 90, 900)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			a := &author{Rand: rand.New(rand.NewPCG(seed, 0)), drafts: make(map[string]*draft), slips: make(map[string]bool), appFile: "a.hcl"}
 			h := newHost(t)
+			h.strict = seed%3 == 2
 			h.register("app")
 			h.files = a.write(nil)
 			h.did(h.load())
@@ -149,7 +150,7 @@ func (a *author) step(h *host) {
 
 	_ = h.load() // the error was checked above
 	require(slices.Equal(h.catalog(), now), "a second reload changes nothing")
-	if !valid {
+	if !valid && !h.strict {
 		h.files["own.hcl"] = fmt.Sprintf(`service { name = "own", port = %d, check { id = "mine", ttl = "1h" } }`, a.serial)
 		beside := &host{T: h.T, now: h.now, disk: h.disk, files: h.files}
 		beside.restart()

@@ -14,10 +14,11 @@ import (
 // host is an agent without I/O: a catalog, its disk, and a directory.
 type host struct {
 	*testing.T
-	m     *services.Machine
-	now   time.Time
-	disk  [][]byte
-	files map[string]string
+	m      *services.Machine
+	now    time.Time
+	disk   [][]byte
+	files  map[string]string
+	strict bool
 }
 
 func newHost(t *testing.T) *host {
@@ -57,10 +58,10 @@ func (h *host) pass(d time.Duration) {
 func (h *host) load() error {
 	var files []File
 	for _, path := range slices.Sorted(maps.Keys(h.files)) {
-		f, _ := Parse(path, []byte(h.files[path]))
+		f, _ := Parse(path, []byte(h.files[path]), h.strict)
 		files = append(files, f)
 	}
-	r := Apply(h.m, files, nil)
+	r := Apply(h.m, files, nil, h.strict)
 	h.did(nil)
 	return r.Err()
 }

@@ -3,6 +3,8 @@
 // Files without a mistake are applied as they are. While there is a mistake, all that it may hide stays as it
 // was, and a new service passes only if it brings its checks along. [Plan] is that rule. It does no I/O, and
 // takes the last state from what the catalog saves, so a start and a reload agree.
+//
+// In a strict plan no check is lost: a new service waits for the end of the mistake, and a check whose ID is taken gets another.
 package servicedir
 
 import (
@@ -46,21 +48,23 @@ type Result struct {
 
 // Plan returns what the catalog should have of some files, given what it has now. A service that was
 // deregistered stays so while its definition is the one in applied, which may be nil.
-func Plan(files []File, last services.Declared, applied Applied) Result {
+func Plan(files []File, last services.Declared, applied Applied, strict bool) Result {
 	p := planner{
 		last: last.ByID, unread: make(map[string]*services.Hold), unfit: make(map[string]bool), unfitKin: make(map[kin]bool),
 		checks: make(map[string][]services.Definition), owners: make(map[string]string), sources: make(map[string]string),
 		strayIn: make(map[string]*services.Hold), strayFor: make(map[string]*services.Hold),
 	}
 	p.ByID, p.Applied = make(map[string]services.Declaration), make(Applied)
+	p.Strict = strict
 	p.read(files)
 	p.planServices(applied)
 	p.findStrays()
 	p.planRemovals()
 	p.planChecks()
 	p.planHolds()
-	if last.NeverValid && p.doubt != nil {
-		p.Hold, p.NeverValid = p.doubt, true
+	p.NeverValid = last.NeverValid && p.doubt != nil
+	if p.NeverValid || strict {
+		p.Hold = p.doubt
 	}
 	return p.Result
 }
@@ -176,6 +180,9 @@ func (p *planner) findStrays() {
 		if p.sources[id] != "" || p.last[id].API == services.Present {
 			continue
 		}
+		if strings.HasPrefix(k.ID, services.MisspeltPrefix) && !p.Strict { // an unknown key fails no reload
+			continue
+		}
 		p.Awaited = append(p.Awaited, id)
 		err := p.Set.CheckError(k.ID, fmt.Errorf("%w: %q", services.ErrUnknownService, id))
 		p.Mistakes = append(p.Mistakes, Mistake{k.Source, err, new(k)})
@@ -193,7 +200,7 @@ func (p *planner) lacksCheck(d services.Declaration, checks []services.Definitio
 	if d.Service != nil {
 		hold = cmp.Or(p.strayFor[d.Service.Name], p.strayIn[d.Source])
 	}
-	if len(checks) == 0 {
+	if len(checks) == 0 || p.Strict {
 		return cmp.Or(hold, p.doubt)
 	}
 	return hold

@@ -139,8 +139,9 @@ func TestAMisspeltKeyKeepsItsServiceFromPassing(t *testing.T) {
 		h.edit("web.json", `{"service": {"name": "web", "`+key+`": {"ttl": "1h"}}}`, true, held)
 		h.edit("web.json", `{"service": {"name": "web"}, "`+key+`": [{"service_id": "web"}, {"ServiceID": "web"}]}`, true, held)
 	}
-	h.edit("web.json", web+`chek { name = "disk" }`, true, "db:0[_misspelt_key] web:0[_misspelt_key]")
-	for _, harmless := range []string{`"cheks": []`, `"checked": true`, `"chef": 1`, `"check": {}`} {
+	h.edit("web.json", web+`chek { name = "disk" }`, true, "db:0[] web:0[]")
+	h.edit("web.json", web+`chek { service_id = "absent" }`, true, "db:0[] web:0[]")
+	for _, harmless := range []string{`"cheks": []`, `"checked": true`, `"chef": 1`, `"#check": {"ttl": "1h"}`, `"check": {"//": "later"}`, `"check": {}`} {
 		h.edit("web.json", `{"service": {"name": "web", `+harmless+`}}`, true, "db:0[] web:0[]")
 	}
 	h.edit("web.json", `service { name = "web", check { tll = "1h" } }`, true, held)
@@ -187,4 +188,35 @@ func TestARegisteredServiceKeepsItsCheckIfItsNewFileIsAboveALimit(t *testing.T) 
 	h.edit("web.hcl", checkWeb, true, "web:0[up]")
 	h.edit("web.hcl", `service { name = "web", port = 80800 }`+checkWeb, false, "web:0[up]")
 	h.edit("web.hcl", `service { name = "web", port = 80800, check { id = "up", ttl = "1h" } }`, false, "web:0[up]")
+}
+
+func TestStrictChecksHoldEachNewServiceDuringAMistake(t *testing.T) {
+	own := services.Definition{ID: "own", TTL: time.Hour}
+	for _, mistake := range []string{"{", strings.ReplaceAll(checkWeb, "web", "wbe")} {
+		const held = "api:0[_unread_file mine] bare:0[_unread_file] db:0[] web:0[_unread_file own]"
+		h := newHost(t)
+		h.strict = true
+		h.register("db")
+		h.edit("up.hcl", "", true, "db:0[]")
+		h.files["api.hcl"] = checkedBy("api", "mine", probe)
+		h.edit("up.hcl", mistake, false, "api:0[_unread_file mine] db:0[]")
+		for range 2 {
+			h.register("db")
+			h.register("bare")
+			h.register("web", own)
+			h.did(h.m.RegisterCheck(services.Definition{Name: "own", ServiceID: "web", TTL: time.Hour}))
+			h.want(held)
+			h.restart()
+			h.edit("up.hcl", mistake, false, held)
+		}
+		h.edit("up.hcl", checkWeb, true, "api:0[mine] bare:0[] db:0[] web:0[own up]")
+	}
+}
+
+func TestStrictChecksCountACheckUnderAnyUnknownKeyAsFailed(t *testing.T) {
+	h := newHost(t)
+	h.strict = true
+	h.edit("web.hcl", web+`chek { name = "disk" }`, true, "web:0[_misspelt_key]")
+	h.edit("web.hcl", `service { name = "web", health_check { `+probe+` } }`, true, "web:0[_misspelt_key]")
+	h.edit("web.hcl", web+`ports { http = 8500 }`, true, "web:0[]")
 }

@@ -12,6 +12,8 @@ type Declared struct {
 	ByID map[string]Declaration
 	// Hold is given to each new service that is registered over an API without a check. It is usually nil.
 	Hold *Hold
+	// Strict is set if such a service is held with checks, too.
+	Strict bool
 	// NeverValid is set if the agent started without saved services, and the files have had a mistake ever since.
 	NeverValid bool
 }
@@ -19,10 +21,11 @@ type Declared struct {
 // Declaration is what the files say about one service ID. If they do not define the service, it gets the
 // checks whenever it is registered.
 type Declaration struct {
-	Service *Service     // nil unless a file defines it
-	Source  string       // that file
-	Checks  []Definition // from any file, with their defaults filled in
-	API     Presence     // [Machine.Declare] ignores it
+	Service   *Service     // nil unless a file defines it
+	Source    string       // that file
+	Checks    []Definition // from any file, with their defaults filled in
+	API       Presence     // [Machine.Declare] ignores it
+	Requested []string     // the IDs of its checks that came over an API; likewise
 }
 
 // Presence says whether a service is registered over an API.
@@ -50,7 +53,7 @@ func (h *Hold) Check(serviceID string) Definition {
 }
 
 // Declared returns what is in force of the files, and which services are registered over an API. All of it is
-// saved, except for Hold and NeverValid.
+// saved, except for Hold, Strict and NeverValid.
 func (o *own) Declared() Declared {
 	all := make(map[string]Declaration, len(o.registry.entries))
 	for id, s := range o.registry.standing { //purity:ok fills a map
@@ -63,7 +66,7 @@ func (o *own) Declared() Declared {
 	for id, e := range o.registry.entries { //purity:ok fills a map
 		all[id] = e.declaration()
 	}
-	return Declared{ByID: all, Hold: o.hold, NeverValid: !o.wasValid}
+	return Declared{ByID: all, Hold: o.hold, Strict: o.strict, NeverValid: !o.wasValid}
 }
 
 func (e *entry) declaration() Declaration {
@@ -75,6 +78,8 @@ func (e *entry) declaration() Declaration {
 	for _, k := range sortedChecks(e.checks) {
 		if k.definition.Source != "" {
 			d.Checks = append(d.Checks, k.definition)
+		} else {
+			d.Requested = append(d.Requested, k.definition.ID)
 		}
 	}
 	return d
@@ -84,6 +89,7 @@ func (e *entry) declaration() Declaration {
 // It returns [ErrFull] for the ID of each service that does not fit, and that therefore stays as it was.
 func (o *own) Declare(next Declared) (refused map[string]error) {
 	o.hold, o.wasValid = next.Hold, !next.NeverValid
+	o.strict = next.Strict
 	refused = make(map[string]error)
 	declare := func(id string) {
 		delete(refused, id)
@@ -158,14 +164,13 @@ func (o *own) checksOfFiles(r *Registration) []Definition {
 		return hasCheck(r.Checks, d.ID)
 	})
 	switch held := o.registry.checks[HoldID(id)]; {
-	case len(checks)+len(r.Checks) > 0:
-		return checks
+	case len(checks)+len(r.Checks) > 0 && !o.strict:
 	case held != nil && held.definition.ServiceID == id:
-		return []Definition{held.definition}
+		return append(checks, held.definition)
 	case o.hold != nil && o.registry.entries[id] == nil:
-		return []Definition{o.hold.Check(id)}
+		return append(checks, o.hold.Check(id))
 	}
-	return nil
+	return checks
 }
 
 // takeCheck removes a check from another service, since a file gives its ID to the service of d.

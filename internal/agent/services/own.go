@@ -19,6 +19,7 @@ type own struct {
 
 	serial   uint64 // of the last [Run]
 	hold     *Hold  // see [Declared]
+	strict   bool   // the same
 	wasValid bool   // the opposite of [Declared.NeverValid]
 }
 
@@ -117,7 +118,7 @@ func (o *own) change(e *entry, s *Service, source string, checks map[string]*own
 			return false, err
 		}
 	}
-	if source == "" && len(requested) > 0 {
+	if source == "" && len(requested) > 0 && !o.strict {
 		delete(checks, HoldID(s.ID)) // it was held for having no check
 	}
 	defined := slices.Concat(requested, declared)

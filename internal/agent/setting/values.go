@@ -168,6 +168,9 @@ type Values struct {
 	// resort](services.md#last-resort)
 	ServiceGuard bool `name:"service-guard" help:"While no instance of a service passes, offer those whose checks failed in the last ten minutes."`
 
+	// fail closed: no service [passes](services.md#strict-checks) if a mistake in a definition may hide one of its checks
+	StrictChecks bool `name:"strict-checks" help:"Keep a service from passing if a mistake in a definition may hide one of its checks."`
+
 	// let checks that are defined in `service-dir` run commands
 	CheckCommands bool `name:"check-commands" help:"Let checks that are defined in --service-dir run commands."`
 

@@ -1,0 +1,30 @@
+package definition
+
+import (
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
+)
+
+// inside has the readers with the agent's setting strict-checks; see misspelt.go.
+type inside struct{}
+
+type hinged = hinge.To[inside]
+
+var _ = File{}.hinged // only other packages use it, which the linter cannot see
+
+// Read is [Read].
+func (inside) Read(source string, data []byte, strict bool) (File, error) {
+	return readFile(source, data, strict)
+}
+
+// ServiceReader returns a function like [Service].
+func (inside) ServiceReader(strict bool) func([]byte) (catalog.Registration, []Warning, error) {
+	return func(body []byte) (catalog.Registration, []Warning, error) {
+		return read(body, strict, (*reader).serviceWithoutMesh)
+	}
+}
+
+// NodeReader returns a function like [Node].
+func (inside) NodeReader(strict bool) func([]byte) (catalog.External, []Warning, error) {
+	return func(body []byte) (catalog.External, []Warning, error) { return read(body, strict, (*reader).node) }
+}
