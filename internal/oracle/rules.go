@@ -91,7 +91,6 @@ const (
 	NoLongerCounts
 	ArrivesInPart
 	Founder
-	SpreadInPart
 	FewWitnesses
 	WrongClocks
 	SenderStopped
@@ -115,7 +114,6 @@ var Exceptions = [...]struct {
 	NoLongerCounts:   {6, "Members that no longer count"},
 	ArrivesInPart:    {6, "A slow member's KV writes have arrived in part"},
 	Founder:          {7, "An agent bootstraps a cluster"},
-	SpreadInPart:     {7, "A host's change of services has spread in part"},
 	FewWitnesses:     {9, "Fewer than three members are left"},
 	WrongClocks:      {9, "Clocks are wrong"},
 	SenderStopped:    {10, "The sender stops, or restarts with a clock that went back"},
