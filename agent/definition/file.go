@@ -25,15 +25,15 @@ type File struct {
 	// Settings are the fields that are not about services.
 	Settings []Setting
 
+	unfitNames           []string     // of each of Unfit
 	servicesAt, checksAt []position   // where each of them begins
 	innerAt              [][]position // where the checks of each service begin
 }
 
 // Unfit is a service that the catalog cannot hold.
 type Unfit struct {
-	ID   string
-	Err  error // with line and column
-	Name string
+	ID  string
+	Err error // with line and column
 }
 
 // Setting is a setting of Consul.
@@ -146,7 +146,8 @@ func (r *fileReader) addService(o *object) {
 		return
 	}
 	if err := s.Fill(); err != nil {
-		r.out.Unfit = append(r.out.Unfit, Unfit{ID: s.Service.ID, Name: s.Service.Name, Err: errorAt(o.at, err)})
+		r.out.Unfit = append(r.out.Unfit, Unfit{ID: s.Service.ID, Err: errorAt(o.at, err)})
+		r.out.unfitNames = append(r.out.unfitNames, s.Service.Name)
 		r.repeat(o.at, "%s; until this is changed, this definition has no effect", problemOf(err))
 		return
 	}

@@ -5,12 +5,15 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/hinge"
 )
 
-// inside has the readers with the agent's setting strict-checks; see misspelt.go.
+// inside has what the agent needs beyond the API. strict is its setting strict-checks; see misspelt.go.
 type inside struct{}
 
 type hinged = hinge.To[inside]
 
 var _ = File{}.hinged // only other packages use it, which the linter cannot see
+
+// UnfitName returns the name of the service f.Unfit[i].
+func (inside) UnfitName(f *File, i int) string { return f.unfitNames[i] }
 
 // Read is [Read].
 func (inside) Read(source string, data []byte, strict bool) (File, error) {

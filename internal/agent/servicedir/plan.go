@@ -18,6 +18,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 )
 
 // File is one file of the directory. If it has neither Says nor Err, it is being rewritten.
@@ -109,10 +110,10 @@ func (p *planner) read(files []File) {
 			continue
 		}
 		readable = append(readable, f.Says)
-		for _, u := range f.Says.Unfit {
+		for i, u := range f.Says.Unfit {
 			p.unfit[u.ID] = true
 			if !p.wasRegistered(u.ID) {
-				p.unfitKin[kin{name: u.Name}] = true
+				p.unfitKin[kin{name: hinge.Open(f.Says).UnfitName(f.Says, i)}] = true
 				p.unfitKin[kin{file: f.Path}] = true
 			}
 			p.sources[u.ID] = f.Path
