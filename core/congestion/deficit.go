@@ -109,7 +109,9 @@ func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
 	m.add(s, c.leastDelivered(now), c.cfg.Period)
 	shared := m.ackers.all || 2*s.delivered*peers < s.sent // otherwise all other peers may be dead
 	queued := c.queue.possible() || c.shortQueueStands(now)
-	overflows := m.shortfall == shortfallMax && shared && queued
+	// A stream loses nothing. If one is as quick as a datagram, the missing chunks wait for their own connections.
+	overtakes := ack.Lane == wire.LaneBulk && m.rate.trip <= c.overall.Timeout()
+	overflows := m.shortfall == shortfallMax && shared && queued && !overtakes
 	deep := 2*m.rate.trip >= c.periods(3) && m.leaps >= 2 && m.shortfall > 0 // a third sample would take seconds
 	grows := (m.growth == c.cfg.Period || deep) && c.queue.late.all
 	if overflows || grows {

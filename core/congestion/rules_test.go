@@ -78,6 +78,30 @@ func (r *rig) stretch(lane wire.Lane, pieces int) (ack func(trips ...time.Durati
 	}
 }
 
+func TestChunksThatWaitForAHandshakeAreNoDeficit(t *testing.T) {
+	for trip, want := range map[time.Duration]bool{300 * ms: false, 900 * ms: true} {
+		r := newRig()
+		r.delay()
+		r.probe(3*time.Second, 300*ms)
+		var sent [8]member.Time
+		for i := range sent {
+			sent[i] = r.now.Add(time.Duration(i) * sampleMin)
+			for to := range byte(30) {
+				r.OnSent(sent[i], peer(to+1), wire.LaneBulk)
+			}
+		}
+		for _, at := range sent { // only the open connections deliver
+			r.now = at.Add(trip)
+			for from := range byte(4) {
+				r.OnAcked(r.now, peer(from+1), Delivery{Lane: wire.LaneBulk, Pieces: 1, Sent: at, Exact: true})
+			}
+		}
+		if got := r.Notifies(r.now); got != want {
+			t.Errorf("the quickest streams take %v, and datagrams 300ms: a deficit is %v, want %v", trip, got, want)
+		}
+	}
+}
+
 func TestRulesOfTheBudget(t *testing.T) {
 	rules{
 		"savings return after a pause": func(r *rig) bool {
@@ -278,6 +302,12 @@ func TestRulesOfTheDrain(t *testing.T) {
 			r.beginDrain()
 			r.OnAcked(r.now.Add(time.Second), peer(1), Delivery{Lane: wire.LaneBulk, Pieces: 1})
 			return !acquits(r)
+		},
+		"its first ping leaves the queue time to empty": func(r *rig) bool {
+			r.beginDrain()
+			_, early := r.ProbeRTT(r.now.Add(200 * ms))
+			_, due := r.ProbeRTT(r.now.Add(250 * ms))
+			return !early && due
 		},
 		"it pings and ends by its deadlines alone": func(r *rig) bool {
 			r.beginDrain()
