@@ -26,7 +26,7 @@ func (c *Client) download(ctx context.Context, what, path string, to io.Writer) 
 		return err
 	}
 	defer resp.Body.Close()
-	if _, err = io.Copy(to, resp.Body); err != nil {
+	if _, err = io.Copy(to, &wholeJSON{from: resp.Body}); err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return nil
