@@ -64,12 +64,13 @@ func (o *own) parkMaintenance(e *entry) {
 }
 
 // resumeMaintenance gives a service that has just been registered the maintenance mode that waits for it.
+// The mode waits for a file. An application that registers the ID itself has taken the place of the file, and ends the wait.
 func (o *own) resumeMaintenance(e *entry) error {
 	s := o.registry.standing[e.service.ID]
 	if s.Maintenance == nil {
 		return nil
 	}
-	if d, left := s.Maintenance.Definition, s.Maintenance.Until.Sub(o.now); left > 0 {
+	if d, left := s.Maintenance.Definition, s.Maintenance.Until.Sub(o.now); left > 0 && e.source != "" {
 		d.DeregisterAfter = min(d.DeregisterAfter, left)
 		if err := o.beginMaintenance(d); err != nil {
 			o.deregister(e, "its maintenance mode does not fit")
