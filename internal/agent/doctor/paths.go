@@ -86,7 +86,10 @@ var ofUDP = map[trial.Fault]symptom{
 
 var ofTCP = map[trial.Fault]symptom{
 	trial.Dropped: {api.ProblemTCPBlocked, "TCP %s is dropped", openTCP},
-	trial.Refused: {api.ProblemTCPBlocked, "TCP %s is refused", "Allow TCP to the gossip port, or forward it to the agent."},
+	trial.Refused: {
+		api.ProblemTCPBlocked, "TCP %s is refused",
+		"Allow TCP to the gossip port, or forward it to the agent. With --stream-only, first check that the agent runs.",
+	},
 	trial.NoRoute: {api.ProblemTCPBlocked, "TCP %s is rejected as unreachable", openTCP},
 	trial.Closed: {
 		api.ProblemTCPBlocked, "TCP %s is accepted and then closed",
