@@ -69,7 +69,7 @@ func (e *cached) describe(w http.ResponseWriter) {
 // woke with it.
 func (c *answers) send(w http.ResponseWriter, r *http.Request, e *cached, waited bool) {
 	if len(e.texts) == 1 && e.body.Size() <= pace.GatherMax {
-		pace.WriteWhole(pacedConn(r), w, r, e.texts[0])
+		pace.WriteWhole(w, r, e.texts[0])
 		return
 	}
 	if r.Method == http.MethodHead {

@@ -192,14 +192,6 @@ func (s *Server) ServeTLS(l net.Listener, cfg *tls.Config) error {
 // connKey is the key of the *boundConn in the context of a request.
 type connKey struct{}
 
-// pacedConn returns the connection of a request; nil if no listener of this package has accepted it.
-func pacedConn(r *http.Request) *pace.Conn {
-	if conn, is := r.Context().Value(connKey{}).(*boundConn); is {
-		return conn.Conn
-	}
-	return nil
-}
-
 // connContext returns the context for the requests of a connection.
 func connContext(ctx context.Context, c net.Conn) context.Context {
 	if secured, is := c.(*tls.Conn); is {
@@ -212,7 +204,7 @@ func connContext(ctx context.Context, c net.Conn) context.Context {
 	if bound.place == sparePlace {
 		ctx = context.WithValue(ctx, spareKey{}, true)
 	}
-	return context.WithValue(ctx, connKey{}, bound)
+	return context.WithValue(pace.NewContext(ctx, bound.Conn), connKey{}, bound)
 }
 
 // countRequests makes each request over HTTP/2 count as a connection while it is served. Otherwise a

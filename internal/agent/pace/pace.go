@@ -30,8 +30,16 @@ func Handler(next http.Handler) http.Handler {
 		} else {
 			r.Body = &pacedBody{ReadCloser: r.Body, control: paced.control, timed: r.ProtoMajor >= 2}
 		}
+		// In HTTP/1.0, which proxies such as nginx speak, an answer of unknown length ends with its connection.
+		// Only a reset tells the client that it was cut short.
+		var unframed *Conn
+		if !r.ProtoAtLeast(1, 1) {
+			unframed = connOf(r)
+		}
+		unframed.setUnfinished(true)
 		next.ServeHTTP(paced, r)
-		paced.extend() // for the buffered data that the server writes after the handler
+		unframed.setUnfinished(false) // not deferred: a handler aborts by a panic
+		paced.extend()                // for the buffered data that the server writes after the handler
 	})
 }
 
