@@ -107,7 +107,7 @@ func (l *link) redial() {
 		s.cfg.Drops.AddSome(drops.StreamLimit, waiting.len())
 		return
 	}
-	if next.reserve(l.keepFor) {
+	if l.keepFor > 0 && next.reserve(l.keepFor) {
 		next.tell(signalKeep)
 	}
 	for c := range classes {

@@ -293,3 +293,16 @@ func TestAStreamThatOutlivesALargeFrameIsUsedAgainButNotKept(t *testing.T) {
 		})
 	}
 }
+
+func TestAStreamThatBreaksAfterALargeFrameTakesNoPlaceOfAKeptOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := hosts(t, 2)
+		h[0].send(1, data(2*chunkSize), idleAccepted-time.Second)
+		h[0].broken.Store(1)
+		h[0].send(1, wire.Append(nil, &wire.Vector{}), time.Hour)
+		h[1].want(t, 2, 2, 0)
+		if n := h[0].pool.reserved; n != 0 {
+			t.Errorf("%d places are taken", n)
+		}
+	})
+}
