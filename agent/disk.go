@@ -36,7 +36,8 @@ type disk struct {
 
 	registered [][]byte // the services of an earlier run, until the catalog has them
 	proof      doctor.Proof
-	history    history // is saved only if there is a directory
+	history    history          // is saved only if there is a directory
+	arrivals   datadir.Arrivals // set when the agent stops
 
 	probed  time.Time                   // when the last probe began; only for probeIfDue
 	probing atomic.Bool                 // a probe is under way
@@ -95,6 +96,7 @@ func (d *disk) close(node *hearsay.Node) error {
 	var errs []error
 	if d.services != nil {
 		d.history.save(d.dir)
+		d.opened.SaveArrivals(d.arrivals)
 		errs = append(errs, d.services.Close())
 	}
 	if node != nil {

@@ -11,6 +11,7 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -45,8 +46,8 @@ func (c *Client) Send(ctx context.Context, m Message) (api.SendReport, error) {
 // in [Client.Events]. There are markers, too: [api.KindLagged] for messages that were lost because
 // the reader was slow, and [api.KindMissed] for those that no member has any more. A second range
 // over the sequence goes on where the first one stopped. The agent keeps 256 messages of all topics for that; if
-// some are gone, there is a marker [api.KindLagged] with the count 1. Those that came just before the agent stopped
-// are lost without one.
+// some are gone, there is a marker [api.KindLagged] with the count 1. That is also so if the agent has
+// restarted, unless it knows from its data directory that the reader lacks nothing.
 func (c *Client) Messages(ctx context.Context, topics ...string) iter.Seq2[api.Event, error] {
 	return c.messages(ctx, false, topics)
 }
@@ -58,30 +59,51 @@ func (c *Client) RecentMessages(ctx context.Context, topics ...string) iter.Seq2
 }
 
 func (c *Client) messages(ctx context.Context, recent bool, topics []string) iter.Seq2[api.Event, error] {
-	var last time.Time             // of the last event, by the agent's clock
-	taken := make(map[string]bool) // IDs of the messages of that time
+	var at cursor
 	return func(yield func(api.Event, error) bool) {
-		kinds, again := []string{api.KindMessage}, !last.IsZero()
+		kinds, again := []string{api.KindMessage}, !at.since.IsZero()
 		news := c.News(ctx, recent, kinds, topics)
 		if again {
-			news = c.NewsSince(ctx, last, kinds, topics)
+			news = c.NewsSince(ctx, at.since, kinds, topics)
 		}
 		for e, err := range news {
-			if m := e.Message; m != nil {
-				if again && (e.Time.Before(last) || taken[m.ID]) {
-					continue
-				}
-				if e.Time.After(last) {
-					clear(taken)
-				}
-				taken[m.ID] = true
+			if again && at.passed(&e) {
+				continue
 			}
-			if e.Message != nil || last.IsZero() {
-				last = e.Time
-			}
+			at.advance(&e)
 			if !yield(e, err) {
 				return
 			}
+		}
+	}
+}
+
+// cursor is how far a reader of messages has come, by the agent's clock.
+type cursor struct {
+	since time.Time // of the last message or marker: losses before it were reported
+	last  time.Time // of the last message
+	taken []string  // IDs of the messages of that time
+}
+
+// passed reports whether an event is a message that the reader has had.
+func (c *cursor) passed(e *api.Event) bool {
+	return e.Kind == api.KindMessage && e.Message != nil && (e.Time.Before(c.last) || slices.Contains(c.taken, e.Message.ID))
+}
+
+func (c *cursor) advance(e *api.Event) {
+	switch {
+	case e.Message != nil:
+		if !e.Time.Equal(c.last) {
+			c.taken = c.taken[:0]
+		}
+		c.taken = append(c.taken, e.Message.ID)
+		c.since, c.last = e.Time, e.Time
+	case c.since.IsZero():
+		c.since, c.last = e.Time, e.Time
+	case e.Kind == api.KindLagged:
+		c.since = e.Time
+		if c.last.Sub(e.Time) > time.Second { // the clock went back, so new messages would pass for old ones
+			c.last = time.Time{}
 		}
 	}
 }

@@ -10,7 +10,7 @@ func (s *Server) endpoints() []endpoint {
 	const v1 = api.Prefix
 	b := s.backend
 	members, self, meta := &hearsayMembers{b}, &hearsaySelf{b}, &hearsayMeta{b}
-	events, queries, services := &hearsayEvents{b}, &hearsayQueries{backend: b}, &hearsayServices{b}
+	events, queries, services := newHearsayEvents(b), &hearsayQueries{backend: b}, &hearsayServices{b}
 	facts, kv, backups := &hearsayFacts{b}, &hearsayKV{b}, &backups{backend: b}
 	keys, rules := &hearsayKeys{b}, &consulACL{b}
 	return []endpoint{

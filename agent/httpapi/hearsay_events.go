@@ -70,7 +70,15 @@ func (c *choice) wants(kind string) bool {
 }
 
 // hearsayEvents tells what happens in the cluster, and sends messages.
-type hearsayEvents struct{ *backend }
+type hearsayEvents struct {
+	*backend
+	began time.Time
+}
+
+func newHearsayEvents(b *backend) *hearsayEvents { return &hearsayEvents{b, time.Now()} }
+
+// now returns the time as the node dates its messages: it follows no step of the host's clock. Readers compare these times.
+func (h *hearsayEvents) now() time.Time { return h.began.Add(time.Since(h.began)).UTC().Round(0) }
 
 // stream sends news about members, metadata and messages as server-sent events (WHATWG HTML
 // section 9.2). A resync comes first. It comes again wherever events were lost since the reader was too
@@ -88,18 +96,18 @@ func (h *hearsayEvents) stream(w http.ResponseWriter, r *http.Request, wanted ch
 			before, after := h.messages(ctx, &wanted)
 			pumps.Go(func() {
 				for _, m := range before {
-					if !offer(eventOfMessage(&m)) {
+					if !offer(h.eventOfMessage(&m)) {
 						return
 					}
 				}
 				for m := range after {
-					if !offer(eventOfMessage(&m)) {
+					if !offer(h.eventOfMessage(&m)) {
 						return
 					}
 				}
 			})
 		}
-		resync := func() bool { return offer(api.Event{Kind: api.KindResync, Time: time.Now().UTC().Round(0)}) }
+		resync := func() bool { return offer(api.Event{Kind: api.KindResync, Time: h.now()}) }
 		loading := h.unloaded() != nil
 		if !resync() {
 			return
@@ -141,7 +149,8 @@ func (h *hearsayEvents) messages(ctx context.Context, wanted *choice) (before []
 		return nil, h.node.Messages(ctx, wanted.topics...)
 	}
 	before, after = h.cfg.Recent.Follow(ctx, h.cfg.MessageMax, wanted.topics...)
-	if !wanted.since.IsZero() && h.cfg.Recent.Lacks(wanted.since, wanted.topics...) {
+	clockWentBack := wanted.since.Sub(h.now()) > time.Second
+	if clockWentBack || (!wanted.since.IsZero() && h.cfg.Recent.Lacks(wanted.since, wanted.topics...)) {
 		before = slices.Insert(before, 0, hearsay.Message{Lagged: 1}) // or more
 	}
 	return before, after
@@ -161,9 +170,9 @@ func eventOf(e *hearsay.Event) api.Event {
 	return out
 }
 
-func eventOfMessage(m *hearsay.Message) api.Event {
+func (h *hearsayEvents) eventOfMessage(m *hearsay.Message) api.Event {
 	if m.Lagged > 0 {
-		return api.Event{Kind: api.KindLagged, Time: time.Now().UTC().Round(0), Count: m.Lagged}
+		return api.Event{Kind: api.KindLagged, Time: h.now(), Count: m.Lagged}
 	}
 	out := api.Event{Kind: api.KindMessage, Time: m.Time.UTC().Round(0), Message: messageOf(m)}
 	if m.Missed > 0 {

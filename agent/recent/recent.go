@@ -72,8 +72,8 @@ func (l *Log) add(m hearsay.Message) {
 	defer l.mu.Unlock()
 	l.followers.Deliver([]hearsay.Message{m})
 	if m.Missed > 0 || m.Lagged > 0 {
-		l.drop("", cmp.Or(m.Time, time.Now()))
-		return // a marker for messages that were missed or dropped
+		l.drop(m.Topic, cmp.Or(m.Time, time.Now()))
+		return // a marker for messages that were missed or dropped; without a topic it stands for any
 	}
 	l.entries = append(l.entries, m)
 	l.bytes += size(&m)

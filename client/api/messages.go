@@ -6,7 +6,8 @@ import "time"
 const (
 	// KindMessage: Message was delivered.
 	KindMessage = "message"
-	// KindLagged: Count messages were lost here because the reader was slow.
+	// KindLagged: Count messages were lost here because the reader was slow. For a reader that comes back, Count is 1
+	// and stands for any number. After a restart of the agent that may be none.
 	KindLagged = "lagged"
 	// KindMissed: Count messages of Message's origin did not come, and no member has them
 	// any more.

@@ -144,9 +144,8 @@ type told struct {
 	last []string // oldest first
 
 	opened time.Time // when the agent opened the first stream, by its clock
-	latest time.Time // of the last message, or of the beginning of the last stream
+	latest time.Time // of the last message, or report of a loss; at first, of the first resync
 	again  bool      // the present stream is a later one
-	fresh  bool      // it has had no resync yet
 }
 
 // resync notes the time of a resync, with which each stream begins. It is before the first one only
@@ -155,9 +154,7 @@ func (o *told) resync(at time.Time) {
 	if o.opened.IsZero() || at.Before(o.opened) {
 		o.opened = at
 	}
-	if o.fresh {
-		o.latest, o.fresh = at, false
-	}
+	o.latest = cmp.Or(o.latest, at)
 }
 
 // toldMax is how many messages are remembered. An agent that is back repeats 256 at most.
@@ -176,9 +173,7 @@ func (o *told) first(m *api.Message) bool {
 		o.ids = make(map[string]bool)
 	}
 	o.ids[m.ID] = true
-	if m.Time.After(o.latest) {
-		o.latest = m.Time
-	}
+	o.latest = m.Time
 	if o.last = append(o.last, m.ID); len(o.last) > toldMax {
 		delete(o.ids, o.last[0])
 		o.last = o.last[1:]

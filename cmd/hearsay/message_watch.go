@@ -72,12 +72,18 @@ func (c *messageWatchCmd) Run(t *terminal, parsed *kong.Context) error {
 		if err := c.print(t, &e); err != nil {
 			return err
 		}
+		if isLoss(&e) {
+			continue
+		}
 		if count++; count == c.Count {
 			return nil
 		}
 	}
 	return nil
 }
+
+// isLoss reports whether an event stands for lost messages.
+func isLoss(e *api.Event) bool { return e.Kind == api.KindLagged || e.Kind == api.KindMissed }
 
 func (c *messageWatchCmd) roster(t *terminal, cl *client.Client) *roster {
 	return &roster{lives: lives{}, t: t, patience: new(patience), client: cl, timeout: c.Timeout}
@@ -115,7 +121,7 @@ func (c *messageWatchCmd) events(t *terminal, p *patience, cl *client.Client) it
 	return func(yield func(api.Event, error) bool) {
 		known, again := told{}, false
 		for e, err := range follow(t, p, func(ctx context.Context) iter.Seq2[api.Event, error] {
-			known.again, known.fresh, again = again, true, true
+			known.again, again = again, true
 			if known.again {
 				return cl.NewsSince(ctx, known.latest, kinds, c.Names)
 			}
@@ -123,6 +129,9 @@ func (c *messageWatchCmd) events(t *terminal, p *patience, cl *client.Client) it
 		}) {
 			if e.Kind == api.KindResync {
 				known.resync(e.Time)
+			}
+			if isLoss(&e) {
+				known.latest = e.Time
 			}
 			if known.first(e.Message) && !yield(e, err) {
 				return
@@ -169,7 +178,7 @@ func (c *messageWatchCmd) handleAll(t *terminal, h *handler, r *roster, waiting 
 		switch {
 		case err != nil, t.ctx.Err() != nil:
 			return err
-		case e.Kind == api.KindLagged, e.Kind == api.KindMissed:
+		case isLoss(&e):
 			t.warnf("%s lost", counted(e.Count, c.word))
 			continue
 		case isReplaced(&e):
@@ -200,7 +209,7 @@ func (c *messageWatchCmd) print(t *terminal, e *api.Event) error {
 	case e.Member != nil:
 		return t.printf("%s  %s  %s  %s\n", at, serfKind(e), escape(e.Member.Name), e.Member.Address)
 	case e.Kind == api.KindLagged || m == nil:
-		return t.printf("%s  -- %d or more %ss lost: this reader is too slow, or was away\n", at, e.Count, c.word)
+		return t.printf("%s  -- %d or more %ss lost: this reader is too slow, or was away, or its agent has restarted\n", at, e.Count, c.word)
 	case e.Kind == api.KindMissed:
 		return t.printf("%s  -- %d %ss of %s missed: no member has them any more\n", at, e.Count, c.word, escape(m.OriginName))
 	}

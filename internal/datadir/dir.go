@@ -168,12 +168,3 @@ func (d *Dir) Close(heard []byte) (err error) {
 	})
 	return err
 }
-
-// FormerStart returns when the last epoch of the previous run began; zero if there was none, or the clock was wrong.
-func (d *Dir) FormerStart() time.Time {
-	began := time.Unix(0, int64(d.State.former)*int64(member.EpochResolution))
-	if d.State.former == 0 || began.After(time.Now()) {
-		return time.Time{}
-	}
-	return began
-}

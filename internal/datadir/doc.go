@@ -7,7 +7,7 @@
 //	facts.go   shared facts and services, each in a directory below it
 //	peers.go   which peers a node returns to
 //	retired.go which of them an operator has retired
-//	heard.go   which messages it has received
+//	heard.go   which messages it has received; arrivals.go has the times of the last ones
 //	repair.go  writes again what an open directory has lost
 //
 // Each log has a goroutine of its own, so that a slow or failing disk never delays the protocol.

@@ -42,6 +42,7 @@ type Loop struct {
 	// OnFacts, if set, is called when readers get a new snapshot of the facts. It must not block.
 	OnFacts func()
 
+	dated   core.Time    // of the last message; see dateMessage
 	receive core.Receive // reused
 	sealed  []byte       // the datagram being sent, reused
 	slack   effect.Slack // of sealed

@@ -102,7 +102,7 @@ func (l *Loop) broadcast(r *Receipt, in *core.Publish) {
 	if in.Self && l.messages.Wanted() {
 		l.messages.Add(view.Message{
 			Topic: in.Topic, Payload: in.Payload, Ordered: in.Ordered,
-			OriginID: l.id, OriginName: l.name, Epoch: r.id.Epoch, Seq: in.Seq, Time: l.wall(),
+			OriginID: l.id, OriginName: l.name, Epoch: r.id.Epoch, Seq: in.Seq, Time: l.dateMessage(l.Now()),
 		})
 	}
 }
@@ -119,9 +119,15 @@ func (l *Loop) refused(size int, err error) {
 // onMessage queues a message for the subscribers, or a marker for messages that are missing.
 func (l *Loop) onMessage(now core.Time, e *core.Event) {
 	if l.messages.Wanted() {
-		l.messages.Add(l.Lens.Message(l.wallAt(now), e))
+		l.messages.Add(l.Lens.Message(l.dateMessage(now), e))
 		l.handover.due = !e.Direct // the sender of a direct message waits for the ack
 	}
+}
+
+// dateMessage returns the time of a message. No two have the same, since clients of an agent say by a time which ones they have.
+func (l *Loop) dateMessage(now core.Time) time.Time {
+	l.dated = max(now, l.dated+1)
+	return l.wallAt(l.dated)
 }
 
 // SendUnreliable sends a message to one member in a single datagram.
