@@ -72,16 +72,22 @@ func (m *legacyMachine) Bury(now time.Time, name string) {
 func (m *legacyMachine) Leave(now time.Time) {
 	self := *m.Self()
 	self.State, self.Since = legacyLeft, now
+	if m.nameTaken { // a leave has no address, so it would take out the holder of the name
+		m.keep(&self)
+		return
+	}
 	m.store(&self, m.self)
 }
 
 // refute answers a claim about this node with a higher incarnation. To be accused counts against
 // the node's health, since it may have been slow.
 func (m *legacyMachine) refute(self legacyMember, incarnation uint32) {
-	if self.State == legacyLeft || incarnation == math.MaxUint32 { // nothing is higher
+	highest := max(self.Incarnation, incarnation)
+	if self.State == legacyLeft || highest == math.MaxUint32 { // nothing is higher
 		return
 	}
-	self.Incarnation = incarnation + 1
+	m.refuted, m.nameTaken = incarnation, false
+	self.Incarnation = highest + 1
 	m.store(&self, "")
 	m.addHealth(1)
 	m.emit(legacyEvent{Kind: legacyRefuted, Member: &self})
@@ -119,6 +125,7 @@ func (m *legacyMachine) onAlive(now time.Time, claim legacyMember) {
 
 // onOwnAlive takes a claim about this node, which may stem from an earlier process.
 func (m *legacyMachine) onOwnAlive(claim *legacyMember) {
+	m.nameTaken = false
 	self := *m.Self()
 	same := claim.Addr == self.Addr && claim.Versions == self.Versions && bytes.Equal(claim.Meta, self.Meta)
 	if claim.Incarnation > self.Incarnation || claim.Incarnation == self.Incarnation && !same {
@@ -145,13 +152,18 @@ func (m *legacyMachine) insert(name string) {
 
 // accused returns a copy of the live member that an accusation is about, with the accusation's
 // incarnation. It returns nil if the accusation is outdated, or was about this node.
+//
+// This node also refutes an outdated accusation, once. The accuser may have missed its restart, and with that its
+// [firstIncarnation], whereas a node of memberlist often restarts with the incarnation that it had.
 func (m *legacyMachine) accused(claim *legacyMember) *legacyMember {
 	known := m.members[claim.Name]
-	if known == nil || !known.State.Live() || claim.Incarnation < known.Incarnation {
+	if claim.Name == m.self {
+		if claim.Incarnation > m.refuted {
+			m.refute(*known, claim.Incarnation)
+		}
 		return nil
 	}
-	if claim.Name == m.self {
-		m.refute(*known, claim.Incarnation)
+	if known == nil || !known.State.Live() || claim.Incarnation < known.Incarnation {
 		return nil
 	}
 	changed := *known

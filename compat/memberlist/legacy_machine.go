@@ -29,6 +29,11 @@ type legacyMachine struct {
 	order   []string                 // the others, in the order of probes
 	next    int                      // index in order of the next one to probe
 
+	// refuted is the highest incarnation of a claim that this node has answered. It is below the node's own.
+	refuted uint32
+	// nameTaken is set while, for all this node knows, the cluster that it has joined lists another address under its name.
+	nameTaken bool
+
 	suspicions []*legacySuspicion
 	rumors     legacyRumors
 
@@ -128,6 +133,9 @@ func (m *legacyMachine) Receive(now time.Time, from netip.AddrPort, msg *legacyM
 
 // Merge takes the members of a push/pull. A death in that list only starts a suspicion.
 func (m *legacyMachine) Merge(now time.Time, members []legacyMember) {
+	if len(m.order) == 0 {
+		m.nameTaken = slices.ContainsFunc(members, m.isNamesake)
+	}
 	for _, claim := range members {
 		switch claim.State {
 		case legacyAlive:
@@ -138,6 +146,11 @@ func (m *legacyMachine) Merge(now time.Time, members []legacyMember) {
 			m.onSuspect(now, claim, m.self)
 		}
 	}
+}
+
+// isNamesake reports whether a claim is that of a running node with this one's name and another address.
+func (m *legacyMachine) isNamesake(claim legacyMember) bool {
+	return claim.Name == m.self && claim.State == legacyAlive && unmapped(claim.Addr) != unmapped(m.Self().Addr)
 }
 
 // Tick does what is due. It may be called at any time.
