@@ -72,7 +72,7 @@ func (g *gossiper) run(interval time.Duration) {
 			g.receipt = nil
 		case <-ticker.C:
 			g.legacyRound(rounds, m.sendLater)
-			g.asked = g.asked || (m.size() > 1 && !m.isEntering())
+			g.asked = g.asked || (m.size() > 1 && !view(m, m.isEntering))
 			g.budget.onInterval(interval, m.probePeriod)
 		case <-g.urgent:
 			g.legacyRound(false, m.sendLater)

@@ -37,9 +37,9 @@ func (m *Memberlist) Join(existing []string) (int, error) {
 	if m.reread(); m.lateKey.Load() && !m.dual {
 		return 0, fmt.Errorf("join: %w", errPlain)
 	}
-	if until := time.Now().Add(2 * upgradeWait); m.size() == 1 {
-		m.entering.Store(&until)
-		defer m.entering.CompareAndSwap(&until, nil)
+	if m.size() == 1 {
+		m.entering.Add(1)
+		defer m.entering.Add(-1)
 	}
 	m.seeded.Add(1)
 	m.inbox.hold()
@@ -74,11 +74,10 @@ func (m *Memberlist) Join(existing []string) (int, error) {
 	return 0, errors.Join(errs...)
 }
 
-// isEntering reports whether a Join of a lone node has just begun. It knows members for longer before it returns than
-// memberlist's does, and many programs make their queue only afterwards.
+// isEntering reports whether a Join of a lone node has only just found members. It knows them for longer before it
+// returns than memberlist's does, and many programs make their queue only afterwards. The lock is held.
 func (m *Memberlist) isEntering() bool {
-	until := m.entering.Load()
-	return until != nil && time.Now().Before(*until)
+	return m.entering.Load() > 0 && time.Since(m.aloneAt) < 2*upgradeWait
 }
 
 // resolve returns the contacts that texts stand for.

@@ -29,7 +29,7 @@ type Memberlist struct {
 	held      bool                      // whether it speaks only that
 	toAll     bool                      // see Config.BroadcastToAll
 	encrypted bool                      // whether it was started with a key
-	entering  atomic.Pointer[time.Time] // see isEntering
+	entering  atomic.Int32              // calls of Join that began without members; see isEntering
 	seeded    atomic.Int32              // calls of Join that are under way, or were meant for other nodes
 	unknown   atomic.Pointer[time.Time] // until when members may not know this node, which has joined
 	lateKey   atomic.Bool               // set if it got its first key later; hearsay's half is then not used
@@ -50,6 +50,7 @@ type Memberlist struct {
 	old       *legacyMachine // nil unless dual
 	due       time.Time      // of its next tick
 	roster    *roster
+	aloneAt   time.Time // of the last change that began without members
 	processes *processes
 	doubts    map[member.NodeID]*doubt
 	unproven  map[string]time.Time // names that must answer before they are reported, and until when; see distrust
@@ -197,6 +198,9 @@ func (m *Memberlist) change(f func(now time.Time)) {
 	var packets []legacyPacket
 	m.mu.Lock()
 	now, before := time.Now(), m.protocol()
+	if m.roster.shown == 0 {
+		m.aloneAt = now
+	}
 	f(now)
 	if m.dual {
 		packets = m.takeLegacy(now)
