@@ -32,7 +32,8 @@ func misspeltChecks(o *object) (found []field) {
 
 // counts reports whether an unknown field is meant to have an effect. JSON has no comments, so people write "#check".
 func (f field) counts() bool {
-	return !f.value.isEmpty() && !strings.HasPrefix(f.name, "#") && !strings.HasPrefix(f.name, "/")
+	isComment := strings.HasPrefix(f.name, "#") || strings.HasPrefix(f.name, "/") || plain(f.name) == "comment"
+	return !f.value.isEmpty() && !isComment
 }
 
 // looksLikeCheck reports whether a value, or an element of it, has one of the keys without which no check is valid.
