@@ -298,3 +298,23 @@ func TestDeletionsBeforeTheInitialSyncAreFinishedAfterIt(t *testing.T) {
 		}
 	})
 }
+
+func TestAReadThatFindsNothingWaitsForASyncThatIsUnderWay(t *testing.T) {
+	whileLoading(t, func(t *testing.T, set func(error), ask func(string) *httptest.ResponseRecorder) {
+		for request, want := range map[string]int{"GET /v1/kv/none": http.StatusNotFound, "GET /v1/health/service/db": http.StatusOK} {
+			set(door.Unloaded{Cause: door.ErrLoading, Shows: door.ShowsEverything})
+			begun := time.Now()
+			if w := ask("GET /v1/kv/k"); w.Code != http.StatusOK || time.Since(begun) > 0 {
+				t.Errorf("a key that it has: %d after %v", w.Code, time.Since(begun))
+			}
+			if w := ask(request); w.Code != http.StatusInternalServerError {
+				t.Errorf("%s, during a long sync: %d", request, w.Code)
+			}
+			time.AfterFunc(catalogueWait/2, func() { set(nil) })
+			if w := ask(request); w.Code != want || w.Header().Get(api.ProblemHeader) != "" {
+				t.Errorf("%s, during a short sync: %d %v", request, w.Code, w.Header())
+			}
+			time.Sleep(time.Second) // the call of set has returned
+		}
+	})
+}

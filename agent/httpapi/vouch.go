@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net/http"
 	"net/url"
@@ -46,11 +47,37 @@ func (s *Server) vouch(from source, serve handler, w http.ResponseWriter, r *htt
 	if !isRead(r) {
 		return serve(w, r)
 	}
-	err := serve(out, r)
+	if errors.Is(s.unloaded(), door.ErrLoading) && !q.Has("index") { // a blocking query does its own waiting
+		return out.readDuringSync(serve, r)
+	}
+	return out.read(serve, r)
+}
+
+// readDuringSync is for an agent that shows what it has while more arrives. A read that finds nothing waits for the rest.
+func (w *vouchedWriter) readDuringSync(serve handler, r *http.Request) error {
+	unused, header := *w, w.Header().Clone()
+	err := w.read(serve, r)
+	if w.refusal == nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), loadingWait(w.from))
+	defer cancel()
+	if !w.server.awaitLoaded(ctx, func(err error) bool { return w.from.lacks(err) == nil }) {
+		return err
+	}
+	*w = unused
+	clear(w.Header())
+	maps.Copy(w.Header(), header)
+	return w.read(serve, r)
+}
+
+// read serves a read, and returns the refusal if its answer was dropped.
+func (w *vouchedWriter) read(serve handler, r *http.Request) error {
+	err := serve(w, r)
 	if err != nil && refusalOf(err).status != http.StatusNotFound {
 		return err
 	}
-	if refused := out.begin(http.StatusOK); refused != nil {
+	if refused := w.begin(http.StatusOK); refused != nil {
 		maps.DeleteFunc(w.Header(), func(name string, _ []string) bool { return guardHeaders[name] == nil && name != "Connection" })
 		return refused
 	}
