@@ -342,6 +342,11 @@ type app struct {
 
 type option func(a *app, c *memberlist.Config)
 
+// slowEvents makes a program take some time for each event.
+func slowEvents(a *app, _ *memberlist.Config) {
+	a.onEvent = func(string, *memberlist.Node) { time.Sleep(100 * time.Millisecond) }
+}
+
 func (w *world) prepare(name string, options ...option) *app {
 	a := &app{w: w, name: name, host: w.listen(name), config: memberlist.DefaultLANConfig(), meta: []byte("m"), state: []byte("of-" + name)}
 	a.queue = memberlist.TransmitLimitedQueue{RetransmitMult: 4, NumNodes: func() int { return 3 }}

@@ -3,17 +3,13 @@ package behaviour
 import (
 	"testing"
 	"time"
-
-	"github.com/hearsay-gossip/hearsay/compat/memberlist"
 )
 
 // Many programs make their queue only when Join has returned, and panic if they are asked before.
 func TestASlowJoinAsksForNoBroadcasts(t *testing.T) {
 	each(t, func(w *world) {
 		contact := w.cluster(3)[0]
-		joiner := w.start("x", func(a *app, _ *memberlist.Config) {
-			a.onEvent = func(string, *memberlist.Node) { time.Sleep(100 * time.Millisecond) }
-		})
+		joiner := w.start("x", slowEvents)
 		joiner.say("early")
 		contact.host.stall(3 * time.Second)
 		joiner.join(contact)
