@@ -68,7 +68,7 @@ var (
 	// ErrGone: the member is dead or has left.
 	ErrGone = view.ErrGone
 	// ErrRefused: the member refuses the message. It accepts none of that size, or it has seen a
-	// later epoch of this node.
+	// later epoch of this node, or another message with that number, as after a resume from a memory snapshot.
 	ErrRefused = view.ErrRefused
 	// ErrOldMember: the member runs a release that does not support messages to single members.
 	//

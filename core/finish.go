@@ -101,6 +101,7 @@ func (m *Machine) deliverEvents(now Time) {
 		switch e.Kind {
 		case effect.ProbeAcked:
 			m.messages.OnProbe(e.ID)
+			m.messages.CheckNumbers(now, e.ID)
 			m.space.Observe(e.ID, e.Elapsed)
 			m.clocks.Read(now, e.ID, e.Elapsed)
 		case effect.MemberForgotten:

@@ -63,7 +63,7 @@ func (tr *tree) acked(now member.Time, l *link, which wire.Lane, p *piece, kind 
 	if which == wire.LaneBulk {
 		lane.congestion.acked(now, p)
 		tr.receipts.onChunkAcked(now, p)
-		tr.links.window.onAwaited(now, p.broadcast)
+		tr.links.window.onAwaited(now, l, p.broadcast)
 		tr.cfg.Congestion.OnStreamWait(now, l.peer.ID, now.Sub(p.sent))
 		if !tr.cfg.Batched && tr.cfg.Congestion.Detoured(l.peer.ID, now) { // probes wait as long
 			tr.cfg.Congestion.OnStreamDelay(now, l.peer.ID, now.Sub(p.sent))
@@ -76,13 +76,13 @@ func (tr *tree) acked(now member.Time, l *link, which wire.Lane, p *piece, kind 
 	tr.links.measure(now, l, which, p)
 	tr.receipts.releasePublisher(p)
 	if p.kind == relayPiece {
-		if t := p.tally; t != nil && t.seq != 0 && t.epoch == tr.cfg.Epoch {
-			tr.onOwnAck(now, l, t.seq, kind)
+		if tr.isOwn(p.broadcast) {
+			tr.onOwnAck(now, l, p, kind)
 		}
 		if kind == wire.AckCounted {
 			tr.receipts.countPeer(p.tally, l.peer.ID)
 		}
-		if p.delegate && !p.early {
+		if p.delegate && !p.early && kind != wire.AckRefused {
 			tr.links.entrust(now, l, which, p)
 			tr.receipts.releaseContent(p)
 			return
@@ -134,7 +134,7 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 	}
 	if which == wire.LaneBulk {
 		if tr.isBacklogged() {
-			tr.links.window.onAwaited(now, p.broadcast)
+			tr.links.window.onAwaited(now, l, p.broadcast)
 		}
 		tr.relieve(now, l, p)
 		if p = lane.at(n); now < p.sent.Add(tr.links.patience(l, which, p)) {

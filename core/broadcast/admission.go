@@ -11,9 +11,11 @@ import (
 func (ts *turns) Room(now member.Time, size int) congestion.Room {
 	window := ts.cfg.Congestion.Window(now, smallWindow)
 	switch {
+	case ts.links.window.displaces(size):
+		return congestion.ForNone
 	case window == smallWindow && size <= ts.cfg.PayloadMax: // large messages may only have slow receivers
 		return congestion.ForAll
-	case !ts.linkIdles(now) && (ts.chunksWait(now, window) || ts.receipts.exceedsAllowance(now)):
+	case ts.chunksWait(now, window), ts.receipts.exceedsAllowance(now):
 		return congestion.ForNone
 	case window == smallWindow, !ts.fills(now, window):
 		return congestion.ForAll
@@ -49,16 +51,6 @@ func (ts *turns) spare(now member.Time) int {
 		return ts.cfg.PayloadMax
 	}
 	return ts.cfg.PayloadMax / 2
-}
-
-// linkIdles reports whether neither acks of chunks nor a queue show large messages under way. One that is still spreading
-// then waits for a member that has failed, and to hold back the next one gains nothing.
-func (ts *turns) linkIdles(now member.Time) bool {
-	last := ts.links.pace.last
-	if spreading := ts.receipts.spreading; len(spreading) > 0 { // one at a time, since fair queuing hides a queue from probes
-		last = max(last, spreading[len(spreading)-1].published)
-	}
-	return now.Sub(last) >= narrowAfter && ts.cfg.Congestion.Unqueued(now)
 }
 
 // spreadMax is how long a large message may take to reach most members before publishers wait for it.

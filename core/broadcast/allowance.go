@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
@@ -47,6 +48,7 @@ func (rc *receipts) onChunkAcked(now member.Time, p *piece) {
 	a.measured.Start(now, allowanceTime)
 	if rc.tookLong(took) {
 		a.narrow.Start(now, allowanceTime)
+		rc.window.owed.overloaded = now
 	}
 }
 
@@ -69,4 +71,39 @@ func (rc *receipts) exceedsAllowance(now member.Time) bool {
 	answered := max(rc.links.pace.last, rc.cfg.Congestion.NewestAnswered()) > began
 	narrow := a.narrow.Running(now) || (answered && rc.tookLong(now.Sub(began)))
 	return narrow && int64(rc.own.spreading) >= allowed
+}
+
+// tick takes the messages that have stalled out of those that are spreading, as a lost packet leaves the bytes in flight
+// (RFC 9002 section 2). Such a message waits for a member that has failed, and takes nothing of the link.
+func (rc *receipts) tick(now member.Time) {
+	if !rc.look.Due(now) {
+		return
+	}
+	rc.look.Start(now, queueLook)
+	for len(rc.spreading) > 0 && rc.hasStalled(now, rc.spreading[0]) {
+		t := rc.spreading[0]
+		if now.Sub(t.published) >= narrowAfter { // fair queuing hides a queue from probes, so the link may be narrow after all
+			rc.allowance.narrow.Start(now, allowanceTime)
+		}
+		rc.endSpreading(t)
+	}
+}
+
+// hasStalled reports whether the acks for a message have stopped, and no queue explains that.
+func (rc *receipts) hasStalled(now member.Time, t *tally) bool {
+	progress, patience := max(t.published, rc.links.pace.last), narrowAfter // its chunks may wait behind any others
+	if t.released && t.acked != 0 {
+		progress, patience = t.acked, min(rc.links.pace.limit(), narrowAfter)
+	}
+	return now.Sub(progress) >= patience && rc.cfg.Congestion.Unqueued(now)
+}
+
+func (rc *receipts) endSpreading(t *tally) {
+	if i := slices.Index(rc.spreading, t); i >= 0 {
+		rc.spreading = slices.Delete(rc.spreading, i, i+1)
+		rc.own.spreading -= t.bytes
+	}
+	if len(rc.spreading) == 0 {
+		rc.look.Stop()
+	}
 }

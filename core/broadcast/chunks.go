@@ -2,6 +2,7 @@ package broadcast
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -36,6 +37,7 @@ func (c *chunks) put(i int, body []byte) bool {
 // repairs, which asks for the missing chunks.
 type parts struct {
 	chunks
+	transit   []byte      // in place of the chunks; see inTransit
 	source    *link       // the peer that sent the last chunk
 	due       member.Time // when to ask for the missing chunks
 	until     member.Time // the end of the backlog when the last chunk came unasked
@@ -86,6 +88,8 @@ func (b *broadcast) chunk(i int) []byte {
 	switch {
 	case i < 0 || i >= wire.Chunks(b.size):
 		return nil
+	case b.parts != nil && b.parts.transit != nil:
+		return b.parts.transit
 	case content == nil && b.parts != nil && b.parts.got[i]:
 		content = b.parts.content
 	case content == nil:
@@ -103,9 +107,12 @@ func (in *intake) takeChunk(now member.Time, o *origin, b *broadcast, r *wire.Re
 		in.repairs.expect(now, o, o.top)
 		crowded := in.crowded()
 		in.repairs.setRoom(o, !crowded)
+		if in.swamped() {
+			in.window.owed.overloaded = now
+		}
 		if crowded {
 			in.drops[dropWindow]++
-			return nil, false, false
+			return inTransit(now, o, r), true, !in.cfg.Batched
 		}
 		b = in.keep(now, o, r.Seq, 0)
 		if b == nil {
@@ -127,14 +134,35 @@ func (in *intake) takeChunk(now member.Time, o *origin, b *broadcast, r *wire.Re
 	return b, true, true
 }
 
+// inTransit returns a broadcast that is not kept, and has only the chunk of a relay. A node without room still acknowledges
+// chunks and passes them on. Otherwise its silence would block their lanes, and members that are all full would wait for each other.
+func inTransit(now member.Time, o *origin, r *wire.Relay) *broadcast {
+	if !r.Delegate {
+		return nil
+	}
+	return &broadcast{
+		origin: o, seq: r.Seq, size: r.Size, chunked: true, hops: r.Hops, born: now.Add(-r.Age),
+		parts: &parts{transit: slices.Clone(r.Body)}, refs: 1, // so it is never reused
+	}
+}
+
 // crowded reports whether there is no room for another broadcast that comes in chunks. Unfinished
 // broadcasts are not evicted to make room; the new one is asked for later.
 func (in *intake) crowded() bool {
-	coming := 0
+	return len(in.partials) >= partialsMax || in.unfinished() >= unfinishedWindows*in.cfg.Limits.WindowBytes
+}
+
+// swamped reports whether more is on its way to this node than one origin may have in flight.
+func (in *intake) swamped() bool {
+	return len(in.partials) >= partialsMax || in.unfinished() > in.cfg.Limits.WindowBytes
+}
+
+// unfinished returns the size of the broadcasts of which chunks are missing.
+func (in *intake) unfinished() (bytes int) {
 	for _, b := range in.partials {
-		coming += b.size
+		bytes += b.size
 	}
-	return len(in.partials) >= partialsMax || coming >= unfinishedWindows*in.cfg.Limits.WindowBytes
+	return bytes
 }
 
 // complete accepts a broadcast of which all chunks have come.

@@ -15,7 +15,8 @@ type common struct {
 	stats    Stats
 	drops    [dropEnd]uint64
 	topics   topics
-	zones    zones // see zoning
+	zones    zones  // see zoning
+	seq      uint64 // of the last own broadcast
 	rollback rollback
 
 	stranger member.NodeID // origin of a message that was refused because the origin's record is missing; see [Machine.Stranger]
@@ -32,6 +33,9 @@ func (s *common) epochOf(id member.NodeID) (member.Epoch, bool) {
 	}
 	return s.cfg.Members.EpochOf(id)
 }
+
+// isOwn reports whether this node has made a broadcast in its present epoch.
+func (s *common) isOwn(b *broadcast) bool { return b.origin.life() == life{s.cfg.Epoch, s.cfg.ID} }
 
 // livePeer returns the live member with an ID; nil if there is none.
 func (s *common) livePeer(id member.NodeID) *effect.Contact {

@@ -25,7 +25,7 @@ func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece)
 		return false
 	}
 	if which == wire.LaneBulk {
-		return tr.awaitChunkAck(now, lane, p)
+		return tr.awaitChunkAck(now, l, p)
 	}
 	var until member.Time
 	switch {
@@ -49,11 +49,12 @@ func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece)
 
 // awaitChunkAck is awaitDetour for a chunk. Its ack takes a stream, too, so it is lost only with the connection. An answer to
 // something later shows that.
-func (tr *tree) awaitChunkAck(now member.Time, lane *lane, p *piece) bool {
+func (tr *tree) awaitChunkAck(now member.Time, l *link, p *piece) bool {
+	lane := &l.lanes[wire.LaneBulk]
 	overtaken := tr.cfg.Congestion.Overtaken(p.sent) && !tr.isBacklogged()
 	waits := !tr.cfg.Batched && !overtaken && lane.mayHold(now, p, pauseWindows*tr.cfg.Timing.Window)
 	if waits {
-		tr.links.window.onAwaited(now, p.broadcast)
+		tr.links.window.onAwaited(now, l, p.broadcast)
 		tr.links.setDue(lane, p, now.Add(bulkTimeoutMin))
 	}
 	return waits

@@ -259,7 +259,7 @@ func (dg *digests) onHeard(now member.Time, l *link, h *wire.Heard) {
 	awaitsBaseline := dg.awaitsBaseline(now)
 	for e := (wire.HeardEntry{}); h.Next(&e); {
 		if o := dg.heard.index[e.Origin]; o != nil && o.epoch == e.Epoch && e.Base < o.base {
-			dg.intake.window.onAwaited(now, dg.intake.window.find(o, e.Base+1))
+			dg.intake.window.onAwaited(now, l, dg.intake.window.find(o, e.Base+1))
 		}
 		if e.Origin == dg.cfg.ID {
 			dg.heard.listedOwn(now, &e)

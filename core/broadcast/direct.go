@@ -17,7 +17,7 @@ type directs struct {
 	*common
 	links *links
 
-	seq     uint64 // of the last message of this node to single members
+	last    uint64 // the number of the last message of this node to single members
 	bytes   int    // of those under way; a message to several members counts once
 	freed   uint64 // how often one of them has made room for others
 	inboxes map[member.NodeID]*inbox
@@ -156,9 +156,9 @@ func (ds *directs) recipient(to member.NodeID, topic string, payload []byte) (*e
 
 // newMessage numbers a message, and encodes it as [common.encode] does.
 func (ds *directs) newMessage(c *wire.Content, topic string, payload []byte) *directMessage {
-	ds.seq++
+	ds.last++
 	content := ds.encode(c, topic, payload)
-	return &directMessage{epoch: ds.cfg.Epoch, seq: ds.seq, content: content, chunked: len(content)+directOverhead > ds.cfg.PayloadMax}
+	return &directMessage{epoch: ds.cfg.Epoch, seq: ds.last, content: content, chunked: len(content)+directOverhead > ds.cfg.PayloadMax}
 }
 
 // sendSelf delivers a message of this node to itself.
@@ -290,6 +290,9 @@ func (ds *directs) acked(l *link, d *delivery, kind wire.AckKind) {
 	d.acked++
 	switch {
 	case d.over:
+	case kind == ackReused:
+		ds.rollback.proven = ds.rollback.proven || d.epoch == ds.cfg.Epoch
+		ds.conclude(l, d, "refused")
 	case kind == wire.AckRefused:
 		ds.conclude(l, d, "refused")
 	case d.acked == d.pieces():

@@ -25,7 +25,7 @@
 //	common    what all parts know: configuration, time, counters                common.go, config.go,
 //	                                                                            stats.go
 //	window    broadcasts that are kept for repair, and which to drop first      window.go, retention.go,
-//	                                                                            pages.go
+//	                                                                            pages.go, owed.go
 //	links     peers, and what is to be sent to each: lanes of numbered pieces   link.go, lane.go,
 //	          that are acknowledged, control messages, timeouts                 timeout.go, packets.go,
 //	                                                                            congestion.go

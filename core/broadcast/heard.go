@@ -104,8 +104,8 @@ func (h *heard) listed(now member.Time, e *wire.HeardEntry) *origin {
 // listedOwn remembers the last number of an earlier epoch of this node, from an entry of a digest.
 // This node may be the only one left to tell others of it.
 func (h *heard) listedOwn(now member.Time, e *wire.HeardEntry) {
-	if e.Epoch == h.cfg.Epoch {
-		h.rollback.listed = max(h.rollback.listed, topOf(e))
+	if e.Epoch == h.cfg.Epoch && topOf(e) > h.seq {
+		h.rollback.proven = true
 	}
 	l := life{e.Epoch, e.Origin}
 	if e.Epoch >= h.cfg.Epoch || h.pasts[l] != nil || h.ended.covers(e) {

@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"encoding/binary"
 	"slices"
 	"time"
 
@@ -15,6 +16,7 @@ type inbox struct {
 	epoch member.Epoch
 	floor uint64      // the sender has finished with all earlier messages
 	taken []uint64    // numbers from floor on that were delivered, in ascending order
+	sums  []uint64    // for each of them; see sumOf
 	parts []*assembly // messages of which chunks are missing
 }
 
@@ -74,7 +76,9 @@ func (ds *directs) take(now member.Time, from member.NodeID, d *wire.Direct) (wi
 		size = d.Size
 	}
 	switch {
-	case taken || d.Seq < box.floor:
+	case d.Seq < box.floor, taken && d.Chunk == 0 && box.sums[i] != sumOf(size, d.Body):
+		return ackReused, true
+	case taken:
 		return wire.AckDuplicate, true
 	case size > ds.cfg.Limits.MessageSize+contentOverhead:
 		ds.drops[dropSize]++
@@ -95,9 +99,25 @@ func (ds *directs) take(now member.Time, from member.NodeID, d *wire.Direct) (wi
 		content = slices.Clone(content)
 	}
 	box.taken = slices.Insert(box.taken, i, d.Seq)
+	box.sums = slices.Insert(box.sums, i, sumOf(size, content))
 	ds.stats.DirectReceived++
 	ds.deliver(from, d.Epoch, d.Seq, 1, content)
 	return wire.AckTaken, true
+}
+
+// ackReused answers a direct whose number the sender has finished with, or has given to another message. A sender that still
+// waits for this ack was rolled back. Directs have no other use for this kind, and earlier releases treat it like a duplicate.
+const ackReused = wire.AckCounted
+
+// sumOf returns a hash of the size and the first chunk of a content.
+func sumOf(size int, content []byte) uint64 {
+	sum := uint64(size)
+	for part := range slices.Chunk(content[:min(len(content), wire.ChunkSize)], 8) {
+		var word [8]byte
+		copy(word[:], part)
+		sum = scramble(sum ^ binary.LittleEndian.Uint64(word[:]))
+	}
+	return sum
 }
 
 // raise sets a higher floor, and forgets everything below it.
@@ -107,8 +127,9 @@ func (box *inbox) raise(floor uint64) {
 	}
 	box.floor = floor
 	i, _ := slices.BinarySearch(box.taken, floor)
-	if box.taken = box.taken[i:]; len(box.taken) == 0 {
-		box.taken = nil
+	box.taken, box.sums = box.taken[i:], box.sums[i:]
+	if len(box.taken) == 0 {
+		box.taken, box.sums = nil, nil
 	}
 	box.parts = slices.DeleteFunc(box.parts, func(a *assembly) bool { return a.seq < floor })
 }

@@ -78,6 +78,7 @@ func (in *intake) takeOwn(now member.Time, o *origin, seq uint64, content []byte
 	b := in.keep(now, o, seq, len(content))
 	b.content, b.born, b.delivered = content, now, true
 	b.chunked = len(content)+relayOverhead > in.cfg.PayloadMax
+	in.window.owed.append(b)
 	o.mark(seq)
 	in.advance(now, o)
 	in.digests.announce(now, o)
@@ -121,6 +122,7 @@ func (in *intake) evict(now member.Time, b *broadcast) {
 // expire evicts the broadcasts that have expired.
 func (in *intake) expire(now member.Time) {
 	for b := in.window.expired(now); b != nil; b = in.window.expired(now) {
+		b.origin.expired = max(b.origin.expired, b.seq)
 		in.keepNews(b)
 		in.evict(now, b)
 	}

@@ -16,8 +16,7 @@ import (
 // they may be kept, but must not be changed. A Machine is not safe for concurrent use.
 type Machine struct {
 	common
-	seq uint64 // of the last own broadcast
-	in  wire.Inbox
+	in wire.Inbox
 
 	window   window
 	links    links
@@ -68,13 +67,14 @@ func New(now member.Time, cfg Config) *Machine {
 // and then call Tick, so that all of it shares packets.
 func (m *Machine) Deadline() member.Time {
 	return min(m.links.flushAt, m.links.laneDue, m.directs.idleAt, m.window.due(), m.heard.pastDue,
-		m.repairs.due, m.repairs.chunksDue, m.away.due(), m.digests.due, m.turns.rest.Deadline())
+		m.repairs.due, m.repairs.chunksDue, m.away.due(), m.digests.due, m.turns.rest.Deadline(), m.receipts.look.Deadline())
 }
 
 // Tick handles everything that is due, and sends what was collected.
 func (m *Machine) Tick(now member.Time) {
 	m.now = now
 	m.intake.expire(now)
+	m.window.owed.tick(now)
 	if m.intake.window.shrink() {
 		m.links.shrink()
 	}
@@ -82,6 +82,7 @@ func (m *Machine) Tick(now member.Time) {
 	m.heard.tickPasts(now)
 	m.queries.expire(now)
 	m.tree.tickLanes(now)
+	m.receipts.tick(now)
 	m.repairs.tick(now)
 	m.repairs.tickChunks(now)
 	m.digests.tick(now)
@@ -206,14 +207,20 @@ func (s *common) encode(c *wire.Content, topic string, payload []byte) []byte {
 	return content
 }
 
-// SetEpoch begins a new epoch of this node. Its broadcasts are numbered from 1 again.
+// SetEpoch begins a new epoch of this node, since the last one may have been used before. Its broadcasts are
+// numbered from 1 again, but see [rollback].
 func (m *Machine) SetEpoch(now member.Time, epoch member.Epoch) {
-	if epoch != m.cfg.Epoch {
-		m.cfg.Epoch, m.seq = epoch, 0
-		m.rollback = rollback{}
-		if o := m.heard.index[m.cfg.ID]; o != nil {
-			m.heard.retire(now, o) // others may still ask for its broadcasts
-		}
+	if epoch == m.cfg.Epoch {
+		return
+	}
+	lost := m.rollback.inDoubt(m.seq)
+	m.cfg.Epoch, m.seq = epoch, 0
+	m.rollback, m.window.owed = rollback{}, owed{}
+	if o := m.heard.index[m.cfg.ID]; o != nil {
+		m.heard.retire(now, o) // others may still ask for its broadcasts
+	}
+	if lost > 0 && !m.cfg.Batched { // writes are repeated
+		m.skip(now, lost)
 	}
 }
 
@@ -295,6 +302,10 @@ func (m *Machine) onRelay(now member.Time, l *link, r *wire.Relay) {
 	o.source = l
 	l.received(relayOverhead + len(r.Body))
 	at := arrival{from: l, lane: lane, number: r.Number}
+	if !fresh && !m.cfg.Batched && isReuse(o, b, r) {
+		m.links.ack(l, lane, r.Number, wire.AckRefused)
+		return
+	}
 	m.links.ack(l, lane, r.Number, m.verdict(b, fresh, at))
 	if b != nil && r.Delegate {
 		m.tree.serve(now, b, chunk, r.Span, at)

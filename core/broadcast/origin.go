@@ -17,11 +17,12 @@ type origin struct {
 	base uint64
 	// above is a bitmap of the broadcasts above base that have come. Its first word has the numbers
 	// from first on, which is the multiple of 64 at or below base+1.
-	first  uint64
-	above  []uint64
-	top    uint64      // highest number known to exist; >= base
-	floor  uint64      // no broadcast up to this number is kept
-	cameAt member.Time // when the last broadcast came or was given up (intake)
+	first   uint64
+	above   []uint64
+	top     uint64      // highest number known to exist; >= base
+	floor   uint64      // no broadcast up to this number is kept
+	expired uint64      // the highest number that was kept for its whole time (intake)
+	cameAt  member.Time // when the last broadcast came or was given up (intake)
 
 	// kept is the number of its broadcasts in the window, unfinished ones included. They are linked
 	// from the oldest to the newest, in the order in which they came, and bytes is their total size

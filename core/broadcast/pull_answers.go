@@ -71,6 +71,7 @@ type giver struct {
 
 func (g *giver) broadcast(b *broadcast) {
 	if b != nil && b.content != nil {
+		g.links.window.owe(g.now, g.l, b)
 		b = g.shareOf(b, g.l.peer.ID)
 	}
 	switch {
@@ -100,7 +101,7 @@ func (g *giver) chunksOf(b *broadcast, run wire.Run) {
 
 func (g *giver) chunk(b *broadcast, i int) {
 	if b.content != nil {
-		g.links.window.onAwaited(g.now, b)
+		g.links.window.onAwaited(g.now, g.l, b)
 	}
 	switch {
 	case b.chunk(i) == nil:

@@ -19,9 +19,10 @@ type receipts struct {
 	changed   []*tally // receipts that have changed since the last flush
 	spare     []*tally // for reuse
 	own       load
-	freed     uint64   // how often a message of this node has made room for others; see [Machine.Freed]
-	lagging   []*tally // large messages of this node that some members have not acknowledged in time, the oldest first
-	spreading []*tally // large messages of this node that have not reached most members yet, the oldest first
+	freed     uint64       // how often a message of this node has made room for others; see [Machine.Freed]
+	lagging   []*tally     // large messages of this node that some members have not acknowledged in time, the oldest first
+	spreading []*tally     // large messages of this node that the link is carrying to most members, the oldest first
+	look      effect.Timer // until the next look at them; see tick
 	allowance allowance
 	roll      roll // see rollCall
 }
@@ -73,8 +74,9 @@ type tally struct {
 	roll        roll            // of those others
 	bytes       int
 	published   member.Time
-	ackedBefore uint64 // allowance.acked at that time
-	changed     bool   // in receipts.changed
+	acked       member.Time // when a relay was last acknowledged; 0: none was (tree)
+	ackedBefore uint64      // allowance.acked when it was published
+	changed     bool        // in receipts.changed
 	// prompt counts the relays that hold back the publisher: those that are neither acknowledged
 	// nor overdue, and do not wait for a silent peer. At zero the publisher may go on, so one
 	// silent member does not stop it. While relays are still being added, prompt is one more.
@@ -105,6 +107,9 @@ func (rc *receipts) begin(now member.Time, b *broadcast) *tally {
 		rc.spreading = append(rc.spreading, t)
 		rc.own.spreading += t.bytes
 		t.ackedBefore = rc.allowance.acked
+		if len(rc.spreading) == 1 && !rc.cfg.Batched {
+			rc.look.Start(now, 2*queueLook)
+		}
 	}
 	rc.own.count++
 	rc.own.bytes += b.size
@@ -220,10 +225,7 @@ func (rc *receipts) countPeer(t *tally, id member.NodeID) {
 // touch notes that a receipt has changed, so that the next flush reports it.
 func (rc *receipts) touch(t *tally) {
 	if spread := t.done || 2*t.reached > t.live; t.bulk && spread {
-		if i := slices.Index(rc.spreading, t); i >= 0 {
-			rc.spreading = slices.Delete(rc.spreading, i, i+1)
-			rc.own.spreading -= t.bytes
-		}
+		rc.endSpreading(t)
 	}
 	if t.seq != 0 && !t.changed {
 		t.changed = true
@@ -249,6 +251,13 @@ func (rc *receipts) closePiece(now member.Time, t *tally) {
 		return
 	}
 	rc.free(t)
+	switch {
+	case t.epoch != rc.cfg.Epoch:
+	case t.reached >= t.live:
+		rc.window.owed.remove(t.seq)
+	case t.acked == 0 && !rc.cfg.Batched:
+		rc.rollback.doubt(t.seq)
+	}
 	if 2*t.reached > t.live {
 		rc.cfg.Congestion.Carried(t.bytes)
 	}

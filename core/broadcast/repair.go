@@ -31,20 +31,21 @@ type repairs struct {
 
 // repair says which broadcasts of one origin are missing, and who may have them.
 type repair struct {
-	due     member.Time // when to call tickOrigin
-	marks   [6]mark     // the first count are in use, in ascending order
-	count   int
-	ads     [4]ad // the first adCount are in use: peers that have missing broadcasts
-	adCount int
-	turn    int          // which peer to ask next
-	retry   member.Time  // earliest time of the next pull; one is under way until then
-	asked   int          // broadcasts that were asked for and have not come
-	brought int          // broadcasts that have come since the last pull
-	most    int          // that a pull may ask for; see resize
-	tries   int          // pulls in a row without any broadcast
-	live    member.Time  // when the origin was last found live; see awaits
-	offer   effect.Timer // the origin has lately said that it keeps them
-	noRoom  bool         // the last new broadcast in chunks was refused, since there was no room
+	due      member.Time // when to call tickOrigin
+	marks    [6]mark     // the first count are in use, in ascending order
+	count    int
+	ads      [4]ad // the first adCount are in use: peers that have missing broadcasts
+	adCount  int
+	turn     int          // which peer to ask next
+	retry    member.Time  // earliest time of the next pull; one is under way until then
+	asked    int          // broadcasts that were asked for and have not come
+	brought  int          // broadcasts that have come since the last pull
+	most     int          // that a pull may ask for; see resize
+	tries    int          // pulls in a row without any broadcast
+	live     member.Time  // when the origin was last found live; see awaits
+	offer    effect.Timer // the origin has lately said that it keeps them
+	reminded effect.Timer // see remind
+	noRoom   bool         // the last new broadcast in chunks was refused, since there was no room
 
 	// dropped is the last number that a peer says it no longer keeps; 0 if there is none.
 	// Broadcasts up to it are given up at dropAt, if they have not come from another peer by then.
@@ -138,6 +139,7 @@ func (rp *repairs) tickOrigin(now member.Time, o *origin) {
 	if r.count == 0 {
 		rp.expect(now, o, o.top)
 	}
+	rp.remind(now, o)
 	switch {
 	case ripe <= o.base:
 		r.due = max(r.marks[0].at.Add(delay), now.Add(time.Millisecond))

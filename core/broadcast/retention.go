@@ -34,10 +34,11 @@ func (w *window) onUnderWay(now member.Time, age time.Duration, slow bool) bool 
 	return heldUp
 }
 
-// onAwaited is onUnderWay for a broadcast that is kept here. b may be nil.
-func (w *window) onAwaited(now member.Time, b *broadcast) {
+// onAwaited is onUnderWay for a broadcast that is kept here, and that a peer lacks. b may be nil.
+func (w *window) onAwaited(now member.Time, l *link, b *broadcast) {
 	if b != nil && b.kept {
 		w.onUnderWay(now, now.Sub(b.born), b.chunked)
+		w.owe(now, l, b)
 	}
 }
 

@@ -1,41 +1,122 @@
 package broadcast
 
 import (
+	"bytes"
+	"cmp"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// rollback finds out that this node uses numbers again, as after its machine was resumed from a memory snapshot. If the
-// first member to acknowledge a broadcast calls it a duplicate, that member is asked which numbers it has heard.
+// rollback finds out that this node uses numbers again, as after its machine was resumed from a memory snapshot. There are
+// two proofs: a digest lists a number that this node has not used, or a member refuses a recent message.
+//
+// The node then begins a new epoch, and skips a number there for each message in doubt. So members report them as missed. To send
+// them again could deliver one twice: it may have been on its way at the moment of the snapshot.
 type rollback struct {
-	fresh  uint64       // the last broadcast of this node that was new to some member
-	listed uint64       // the last one that a digest has listed
-	rest   effect.Timer // after a question
+	proven  bool
+	fresh   uint64       // the last broadcast of this node that was new to some member
+	suspect uint64       // the first one that a member has refused, or that none has acknowledged; 0: there is none
+	rest    effect.Timer // after a question
 }
 
 const rollbackRest = time.Second
 
+func (r *rollback) doubt(seq uint64) { r.suspect = min(cmp.Or(r.suspect, seq), seq) }
+
+// inDoubt returns how many of the broadcasts up to the last one members may have dropped as duplicates.
+func (r *rollback) inDoubt(last uint64) uint64 {
+	if r.suspect != 0 {
+		return last - min(r.fresh, r.suspect-1)
+	}
+	return last - r.fresh
+}
+
+// isReuse reports whether the number of a relay is that of another message, or of one that has expired. b is what is kept
+// under that number, or nil.
+func isReuse(o *origin, b *broadcast, r *wire.Relay) bool {
+	switch {
+	case b == nil:
+		return r.Seq <= o.expired
+	case b.content == nil || b.notice != r.Notice:
+		return false
+	case r.Chunked:
+		return r.Size != b.size || !bytes.Equal(r.Body, b.chunk(r.Chunk))
+	}
+	return !bytes.Equal(r.Body, b.content)
+}
+
 // onOwnAck takes the ack for a relay of a broadcast that this node has made in its present epoch.
-func (tr *tree) onOwnAck(now member.Time, l *link, seq uint64, kind wire.AckKind) {
-	r, fresh := &tr.rollback, kind != wire.AckDuplicate
-	if tr.cfg.Acked != nil {
-		tr.cfg.Acked(now, l.peer.ID, seq, fresh)
+func (tr *tree) onOwnAck(now member.Time, l *link, p *piece, kind wire.AckKind) {
+	r, b := &tr.rollback, p.broadcast
+	fresh := kind == wire.AckTaken || kind == wire.AckCounted
+	if p.tally != nil {
+		p.tally.acked = now
+		if tr.cfg.Acked != nil {
+			tr.cfg.Acked(now, l.peer.ID, b.seq, fresh)
+		}
+	}
+	if r.suspect == b.seq && !r.proven {
+		r.suspect = 0
 	}
 	switch {
 	case fresh:
-		r.fresh = max(r.fresh, seq)
-	case seq > r.fresh && !r.rest.Running(now):
+		r.fresh = max(r.fresh, b.seq)
+	case kind == wire.AckRefused && tr.isRecent(now, b):
+		r.proven = true
+		r.doubt(b.seq)
+	case b.seq > r.fresh && !r.rest.Running(now):
 		r.rest.Start(now, rollbackRest)
 		unused := wire.AppendRun(nil, 0, wire.Run{After: wire.SeqMax - 1, To: wire.SeqMax}) // so the answer is only a digest
 		tr.links.tell(l, &wire.Pull{Origin: tr.cfg.ID, Epoch: tr.cfg.Epoch, Runs: wire.NewRuns(unused, 0)})
 	}
 }
 
-// RolledBack reports whether a member has heard a broadcast of this node's present epoch that this machine has not made.
-func (m *Machine) RolledBack() bool { return m.rollback.listed > m.seq }
+// isRecent reports whether a broadcast cannot have expired at any member, also if clocks run at different rates.
+func (s *common) isRecent(now member.Time, b *broadcast) bool {
+	return now.Sub(b.born) < s.cfg.Timing.Window*3/4
+}
+
+// CheckNumbers sends the first message that nobody has acknowledged to a member that answers again. The first
+// datagrams of a resumed machine are dropped as replays, and no member would pull a number that it has.
+func (m *Machine) CheckNumbers(now member.Time, id member.NodeID) {
+	r := &m.rollback
+	if r.suspect == 0 || r.proven {
+		return
+	}
+	m.now = now
+	b, peer := m.window.find(m.heard.originOf(now, m.cfg.ID, m.cfg.Epoch), r.suspect), m.livePeer(id)
+	if b == nil || !m.isRecent(now, b) {
+		r.suspect = 0
+		return
+	}
+	chunk := small
+	if b.chunked {
+		chunk = wire.Chunks(b.size) - 1
+	}
+	if peer == nil || m.shareOf(b, id) != b || m.cfg.Congestion.State(now) >= congestion.Delayed {
+		return
+	}
+	l := m.links.linkTo(*peer)
+	if l.lanes[wire.LaneBulk].open() == 0 && m.cfg.Congestion.Spend(now, congestion.Retry) {
+		m.tree.push(now, l, push{broadcast: b, chunk: chunk}, false, wire.Span{})
+	}
+}
+
+// skip leaves out the first numbers of a new epoch, and tells the members that nobody keeps them.
+func (m *Machine) skip(now member.Time, count uint64) {
+	m.seq, m.rollback.fresh = count, count
+	o := m.heard.originOf(now, m.cfg.ID, m.cfg.Epoch)
+	o.startWith(&wire.HeardEntry{Base: count}, now)
+	o.newsUntil = now.Add(newsMin)
+	m.digests.announce(now, o)
+}
+
+// RolledBack reports whether a member has heard a message of this node's present epoch that this machine has not made.
+func (m *Machine) RolledBack() bool { return m.rollback.proven }
 
 // Last returns the number of the last broadcast of this node.
 func (m *Machine) Last() uint64 { return m.seq }

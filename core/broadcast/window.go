@@ -22,6 +22,7 @@ type broadcast struct {
 	parts   *parts      // the chunks; nil if the broadcast is complete
 	born    member.Time // when it was published, by the age in its relay
 	handed  member.Time // when this node gave its last chunk to a helper; 0 if it has not (tree)
+	offset  uint32      // owed.total with it, if it is of this node (window)
 	hops    uint8       // how many times it was sent on the way to this node; 0 for one of this node
 
 	takesTurns bool // a message of this node whose publisher could wait; see [turns]
@@ -80,6 +81,7 @@ type window struct {
 	bytes   int
 	free    []*broadcast
 	awaited effect.Timer // nothing expires while it runs; see retention.go
+	owed    owed
 }
 
 // queue holds broadcasts in the order in which they came, from head on. Broadcasts that are no
@@ -126,6 +128,9 @@ func (w *window) remove(b *broadcast) {
 	o.pages = o.pages.without(b)
 	w.count--
 	o.unlink(b)
+	if w.isOwn(b) {
+		w.owed.remove(b.seq)
+	}
 	held := broadcastCost
 	if b.parts == nil {
 		held += b.size
@@ -276,7 +281,7 @@ func (w *window) expired(now member.Time) *broadcast {
 
 // due returns when the next broadcast expires.
 func (w *window) due() member.Time {
-	at := member.Never
+	at := w.owed.deadline()
 	for _, q := range [...]*queue{&w.own, &w.others} {
 		if b := w.front(q); b != nil {
 			at = min(at, w.expiry(b.born))

@@ -10,6 +10,8 @@ type message struct {
 	by   *run
 	at   time.Duration
 	twin bool
+	// received says that some member has got it. A twin then takes its number for a new one.
+	received bool
 }
 
 // newFor is how long a member cannot tell a lost message from one that was sent before it joined.
@@ -30,7 +32,7 @@ func (o *Oracle) Suspended(node int, d time.Duration) {
 func (o *Oracle) Sent(node int, number uint64, twin bool) {
 	o.subject(10)
 	o.load.calls++
-	m := &message{o.nodes[node].run, o.c.Now(), twin}
+	m := &message{by: o.nodes[node].run, at: o.c.Now(), twin: twin}
 	o.sent[number], o.order = m, append(o.order, m)
 }
 
@@ -51,6 +53,7 @@ func (o *Oracle) Received(node int, number uint64) {
 		o.failf(Once, node, "it gets the message of %v again", m.at)
 	}
 	r.got[m] = true
+	m.received = true
 }
 
 // Missed says that the application of a node was told that it missed some messages of a sender.
@@ -78,7 +81,7 @@ func (o *Oracle) repaired(running []int) {
 func (o *Oracle) heard(core []int) {
 	unknown := func(m *message) bool { // no node can tell the others of it
 		passesOn := func(i int) bool { r := o.nodes[i].run; return r == m.by || r.got[m] && !o.nodes[m.by.node].rewound }
-		return m.twin || !slices.ContainsFunc(core, passesOn)
+		return (m.twin && m.received) || !slices.ContainsFunc(core, passesOn)
 	}
 	for _, i := range core {
 		r, lacks := o.nodes[i].run, make(map[*run]int)

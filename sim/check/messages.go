@@ -63,13 +63,14 @@ type message struct {
 
 // inbox holds the messages that a node has seen in its present life.
 type inbox struct {
-	life    int // 0: never ran
-	running bool
-	joined  time.Duration // when its first contact had answered; 0: it had none
-	met     time.Duration // when it first knew another member; 0: not yet
-	stood   bool          // its clock was stopped for a while, so its age is overestimated
-	got     map[messageID]struct{}
-	from    map[source]*record
+	life      int // 0: never ran
+	running   bool
+	published uint64        // by the node itself, in its present epoch
+	joined    time.Duration // when its first contact had answered; 0: it had none
+	met       time.Duration // when it first knew another member; 0: not yet
+	stood     bool          // its clock was stopped for a while, so its age is overestimated
+	got       map[messageID]struct{}
+	from      map[source]*record
 }
 
 // record holds the messages of one source that a node has.
@@ -122,6 +123,7 @@ func (m *Messages) Published(node int, seq uint64, payload []byte, ordered, quer
 	if seq == 0 {
 		return
 	}
+	m.inboxes[node].published++
 	self := m.cluster.Machine(node).Member(0)
 	id := messageID{source{node, self.Claim.Epoch}, seq}
 	if again := m.sent[id]; again != nil {
@@ -163,6 +165,10 @@ func (m *Messages) Stepped(node int, now time.Duration, out *core.Output) {
 	for i := range out.Events {
 		e := &out.Events[i]
 		switch e.Kind {
+		case effect.SelfOutdated: // it skips at most one number for each message of the epoch that it leaves
+			s := source{node, m.cluster.Machine(node).Member(0).Claim.Epoch}
+			m.spoken[s] = max(m.spoken[s], m.inboxes[node].published)
+			m.inboxes[node].published = 0
 		case effect.MessageReceived, effect.QueryReceived:
 			m.onDelivery(node, now, e)
 		case effect.MessageMissed:

@@ -1,0 +1,87 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/publishers"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+)
+
+// smallBuffers returns a cluster with an eighth of the usual limits, which take less to fill.
+func smallBuffers(t *testing.T, nodes int) *Cluster {
+	limits := broadcast.Limits{MessageSize: 512 << 10, WindowBytes: 2 << 20, InFlightBytes: 1 << 20}
+	c := newCluster(t, Options{Nodes: nodes, Seed: 1, EventLimits: limits})
+	c.StartAll(0)
+	c.Run(15 * time.Second)
+	return c
+}
+
+// callInTurn makes one call after the other, until a number of them is accepted.
+func callInTurn(c *Cluster, node, calls int, payload []byte) {
+	if calls == 0 {
+		return
+	}
+	c.offerCall(node, &publishers.Call{Size: len(payload), Publish: func() {
+		in, pause := &core.Publish{Topic: "t", Payload: payload, Insist: true}, 20*time.Millisecond
+		c.Step(node, in)
+		if in.Err == nil {
+			calls, pause = calls-1, 0
+		}
+		c.After(pause, func() { callInTurn(c, node, calls, payload) })
+	}})
+}
+
+func TestSendersWaitWhenMoreIsUnderWayThanMembersKeep(t *testing.T) {
+	testsize.Large(t)
+	for _, tt := range []struct{ nodes, origins, size, calls, bandwidth int }{
+		{6, 3, 20_000, 150, 1e6}, {8, 8, 500_000, 6, 5e6}, {10, 10, 250_000, 8, 20e6},
+	} {
+		c := smallBuffers(t, tt.nodes)
+		c.ShareLink(span(0, tt.nodes), Link{Bandwidth: tt.bandwidth, Queue: 400 * time.Millisecond})
+		for i := range tt.origins {
+			callInTurn(c, i, tt.calls, make([]byte, tt.size))
+		}
+		want := uint64(tt.origins * tt.calls * (tt.nodes - 1))
+		if _, all := c.RunUntil(4*time.Minute, time.Second, func() bool { return c.Stats().Delivered == want }); !all {
+			t.Errorf("%+v: %d of %d deliveries, %d missed", tt, c.Stats().Delivered, want, c.Stats().Missed)
+		}
+	}
+}
+
+func TestMembersWithoutRoomDoNotWaitForEachOther(t *testing.T) {
+	testsize.Slow(t)
+	c := smallBuffers(t, 6)
+	c.ShareLink(span(0, 6), Link{Bandwidth: 20e6, Queue: 400 * time.Millisecond})
+	for i := range 6 {
+		callInTurn(c, i, 6, make([]byte, 500_000))
+	}
+	until(t, c, 10*time.Second, "all arrive", func() bool { return c.Stats().Delivered == 6*6*5 })
+}
+
+func TestOneSlowMemberDoesNotFillTheSendBuffer(t *testing.T) {
+	testsize.Slow(t)
+	c := smallBuffers(t, 5)
+	c.ShareLink(span(0, 4), Link{Bandwidth: 1e6, Queue: 400 * time.Millisecond})
+	c.ShareLink([]int{4}, Link{Bandwidth: 20_000})
+	callInTurn(c, 0, 100, make([]byte, 60_000))
+	until(t, c, 90*time.Second, "all are accepted", func() bool { return c.Stats().Published == 100 }) // the slow one needs 300 s
+}
+
+func TestASilentMemberHoldsBackNoLargeMessageOnAWideLink(t *testing.T) {
+	testsize.Slow(t)
+	c := formed(t, 6, 1)
+	c.Run(15 * time.Second)
+	for n := range uint64(15) {
+		if n == 5 {
+			c.Pause(5)
+		}
+		call(c, 0, 500_000, 0)
+		if c.Stats().Published != n+1 {
+			t.Fatalf("call %d waits", n)
+		}
+		c.Run(time.Second)
+	}
+}
