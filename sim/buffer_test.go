@@ -85,3 +85,16 @@ func TestASilentMemberHoldsBackNoLargeMessageOnAWideLink(t *testing.T) {
 		c.Run(time.Second)
 	}
 }
+
+func TestASlowMemberDoesNotFillItsLinkWithAnswersToPulls(t *testing.T) {
+	testsize.Slow(t)
+	c := smallBuffers(t, 5)
+	c.ShareLink(span(0, 4), Link{Bandwidth: 1_500_000, Queue: 400 * time.Millisecond})
+	c.ShareLink([]int{4}, Link{Bandwidth: 50_000, Queue: 400 * time.Millisecond})
+	for i := range 3 {
+		callInTurn(c, i, 50, make([]byte, 60_000))
+	}
+	if _, all := c.RunUntil(15*time.Minute, time.Second, func() bool { return c.Stats().Delivered+c.Stats().Missed == 600 }); !all {
+		t.Errorf("of 600 deliveries, %d are made and %d reported", c.Stats().Delivered, c.Stats().Missed)
+	}
+}

@@ -296,7 +296,7 @@ func (m *Machine) onRelay(now member.Time, l *link, r *wire.Relay) {
 		m.stats.Duplicates++
 	}
 	if r.Repair {
-		m.window.onRepair(now, r.Age)
+		m.repairs.onAnswer(now, b, r, fresh)
 		return
 	}
 	o.source = l

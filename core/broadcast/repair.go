@@ -23,6 +23,7 @@ type repairs struct {
 	due       member.Time // when the first of these origins is due
 	chunksDue member.Time // when to ask for chunks of the first unfinished broadcast
 	backlog   backlog
+	glutted   effect.Timer // no pulls are sent; see onAnswer
 
 	runs    []byte    // scratch
 	sources []*link   // scratch
@@ -145,7 +146,7 @@ func (rp *repairs) tickOrigin(now member.Time, o *origin) {
 		r.due = max(r.marks[0].at.Add(delay), now.Add(time.Millisecond))
 	case now < r.retry:
 		r.due = r.retry
-	case r.noRoom && rp.intake.crowded(), rp.intake.digests.joining && rp.intake.digests.awaitsBaseline(now):
+	case rp.glutted.Running(now), r.noRoom && rp.intake.crowded(), rp.intake.digests.joining && rp.intake.digests.awaitsBaseline(now):
 		r.due = now.Add(delay)
 	case !rp.cfg.Congestion.Spend(now, congestion.Repair):
 		r.due = now.Add(delay)
@@ -295,7 +296,7 @@ func (rp *repairs) tickChunks(now member.Time) {
 		if !b.parts.overtaken {
 			b.parts.until = rp.backlog.until
 		}
-		b.parts.due = max(b.parts.due, b.parts.until)
+		b.parts.due = max(b.parts.due, b.parts.until, rp.glutted.End())
 		if now >= b.parts.due {
 			rp.pullChunks(now, b)
 		}
