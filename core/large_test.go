@@ -174,3 +174,54 @@ func BenchmarkLongestStep(b *testing.B) {
 		})
 	}
 }
+
+// The peer knows few members, so its digest has a single bucket.
+func TestATableThatExceedsAFrameIsListedInParts(t *testing.T) {
+	testsize.Slow(t)
+	const members = 40_000
+	cfg := scattered(0).config(1)
+	cfg.MembersMax = 1 + members
+	m, err := New(0, cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := &fullTable{Machine: m}
+	f.receive(1, 1, living)
+	f.receive(2, members, func(p person) []byte {
+		claim := member.Claim{Epoch: 1 << 40, State: member.Alive}
+		record := p.record(claim)
+		claim.State = member.Dead
+		return payload(&wire.Accuse{Subject: p.id, Claim: claim, Accuser: p.id, Age: time.Hour}, record)
+	})
+	var digest wire.Digest
+	digest.SetHashes(make([]byte, 8))
+	var parts []wire.Entries
+	for _, p := range f.Step(f.now, &Receive{From: scattered(1).peer(Stream), Payload: payload(&digest, &wire.Echo{})}).Packets {
+		kind, body, rest, err := wire.Next(p.Payload)
+		if err != nil || len(p.Payload) > wire.FrameMax {
+			t.Fatalf("a frame of %d bytes: %v", len(p.Payload), err)
+		}
+		var part wire.Entries
+		if kind != wire.TypeEntries || part.Decode(body) != nil {
+			continue
+		}
+		if next, _, _, _ := wire.Next(rest); next == wire.TypeEcho {
+			t.Error("a part passes for the whole answer")
+		}
+		parts = append(parts, part)
+	}
+	listed := make(map[member.NodeID]bool)
+	for i, part := range parts {
+		for s := (wire.Stamp{}); part.Next(&s); {
+			listed[s.ID] = true
+			for k, other := range parts {
+				if other.Covers(wire.Bucket(s.ID, other.Buckets())) != (k == i) {
+					t.Fatalf("part %d lists a member, and part %d is wrong about its bucket", i, k)
+				}
+			}
+		}
+	}
+	if len(parts) < 2 || len(listed) != 1+members {
+		t.Errorf("%d parts list %d members", len(parts), len(listed))
+	}
+}

@@ -35,7 +35,7 @@ func (s *Exchanger) bucketHashes(n int) []uint64 {
 }
 
 // OnDigest answers with what this node knows of the members in the buckets that differ, and reports
-// whether it has answered. A peer that waits for evidence also gets an answer if none differs.
+// whether one message has all of it. A peer that waits for evidence also gets an answer if none differs.
 func (s *Exchanger) OnDigest(now member.Time, from effect.Peer, d *wire.Digest, waits bool) bool {
 	if s.PutOff(now) { // the peer would send what is on its way from another
 		return false
@@ -53,19 +53,47 @@ func (s *Exchanger) OnDigest(now member.Time, from effect.Peer, d *wire.Digest, 
 	if !differ && !waits {
 		return false
 	}
+	return s.sendEntries(now, from, entries, 1)
+}
+
+// stampsMax leaves room in a frame for the bitmap of the buckets, and for the messages that follow entries.
+const stampsMax = wire.FrameMax - wire.BucketsMax/8 - 1024
+
+// sendEntries sends the stamps of the buckets that entries cover, and reports whether they fit one frame. Otherwise it halves
+// the buckets by a bit of their numbers. Each part is an answer about its own buckets, which all releases understand. None may pass for
+// all that differs, so the peer gets its evidence from a later exchange, when less does.
+func (s *Exchanger) sendEntries(now member.Time, to effect.Peer, entries wire.Entries, bit int) (whole bool) {
 	encoded := s.encoded[:0]
-	for i := range s.swim.Len() {
-		if entries.Covers(s.swim.BucketOf(i, n)) {
+	for i := 0; i < s.swim.Len() && len(encoded) <= stampsMax; i++ {
+		if entries.Covers(s.swim.BucketOf(i, entries.Buckets())) {
 			stamp := s.stamp(now, i)
 			encoded = wire.AppendStamp(encoded, &stamp)
 		}
 	}
 	s.encoded = encoded
+	if len(encoded) > stampsMax {
+		if bit < wire.BucketsMax { // IDs are hashes, so no single bucket of that many fills a frame
+			s.sendEntries(now, to, half(entries, bit, 0), 2*bit)
+			s.sendEntries(now, to, half(entries, bit, bit), 2*bit)
+		}
+		return false
+	}
 	s.entries = entries
 	s.entries.SetStamps(encoded)
-	s.out.Open(from.ID, from.Addr, from.Lane)
+	s.out.Open(to.ID, to.Addr, to.Lane)
 	s.out.Add(&s.entries)
 	return true
+}
+
+// half returns entries that cover those buckets of e in whose numbers a bit has a value. They have more buckets if e has too few for that bit.
+func half(e wire.Entries, bit, value int) wire.Entries {
+	part := wire.StartEntries(max(e.Buckets(), 2*bit), nil)
+	for i := range part.Buckets() {
+		if i&bit == value && e.Covers(i%e.Buckets()) {
+			part.Cover(i)
+		}
+	}
+	return part
 }
 
 // stamp returns how much this node knows of member i: the claim about it, and the version of its
