@@ -19,7 +19,19 @@ type gossip struct {
 
 	rumors   rumor.Queue
 	rest     effect.Timer // before the next push
+	urgent   int          // how many more pushes are
 	contacts []effect.Contact
+}
+
+// urgentPushes reach nearly all members, if each makes as many.
+const urgentPushes = 2
+
+// onEvent makes the next pushes urgent if they have news of a suspicion.
+func (g *gossip) onEvent(kind effect.Kind) {
+	switch kind {
+	case effect.MemberSuspected, effect.SuspicionConfirmed, effect.MemberRefuted, effect.SelfRefuted, effect.MemberDied:
+		g.urgent = urgentPushes
+	}
 }
 
 // push opens a datagram to each of a few random members, if that is due. Rumors are added when
@@ -32,7 +44,9 @@ func (g *gossip) push(now Time) {
 	g.contacts = g.swim.Ready(now, g.contacts[:0], g.fanout)
 	for _, c := range g.contacts {
 		g.out.Open(c.ID, c.Addr, effect.Datagram)
+		g.out.Last().Urgent = g.urgent > 0 && !g.swim.ShortOfCPU(now)
 	}
+	g.urgent = max(g.urgent-1, 0)
 	if len(g.contacts) == 0 { // there is nobody to send them to, and the queue would only grow
 		g.rumors.Forget(func(effect.RumorKey) bool { return true })
 	}

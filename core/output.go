@@ -39,6 +39,8 @@ type Packet struct {
 	Knock bool
 	// Fresh asks for another connection to To than those in use, which may hang.
 	Fresh bool
+	// Small asks for packets of at most 1,280 bytes, if a connection has to be opened.
+	Small bool
 	// Tail is the rest of the payload, if a frame ends with a part of a large message. So that
 	// part need not be copied. It never changes.
 	Tail []byte
@@ -66,7 +68,7 @@ func (o *Output) reset(now Time) {
 
 // add adds a packet whose payload was just appended to the arena.
 func (o *Output) add(s *effect.Send) {
-	o.Packets = append(o.Packets, Packet{To: s.To, Addr: s.Addr, Lane: s.Lane, Fresh: s.Fresh})
+	o.Packets = append(o.Packets, Packet{To: s.To, Addr: s.Addr, Lane: s.Lane, Fresh: s.Fresh, Small: s.Small})
 	o.ends = append(o.ends, len(o.arena))
 }
 
@@ -75,7 +77,7 @@ const notInArena = -1
 
 // addWhole adds a packet whose payload is elsewhere, and stays there until the next step.
 func (o *Output) addWhole(s *effect.Send, payload, tail []byte) {
-	o.Packets = append(o.Packets, Packet{To: s.To, Addr: s.Addr, Lane: s.Lane, Fresh: s.Fresh, Payload: payload, Tail: tail})
+	o.Packets = append(o.Packets, Packet{To: s.To, Addr: s.Addr, Lane: s.Lane, Fresh: s.Fresh, Small: s.Small, Payload: payload, Tail: tail})
 	o.ends = append(o.ends, notInArena)
 }
 

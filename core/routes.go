@@ -22,6 +22,7 @@ const (
 
 // routeEvent tells the router what an event says about the way to a member.
 func (m *Machine) routeEvent(now Time, e *Event) {
+	m.gossip.onEvent(e.Kind)
 	switch e.Kind {
 	case effect.ProbeAcked:
 		m.knock(now)
@@ -78,7 +79,7 @@ func (m *Machine) onUnreachable(now Time, in *Unreachable) {
 	if !m.routes.Tunneling(in.Addr) { // otherwise only a test has failed, and batches are still on their way
 		m.endTransfers(in.Addr)
 	}
-	m.routes.Unreachable(now, in.Addr)
+	m.routes.Unreachable(now, in.Addr, in.Refused)
 	m.evidence.OnUnreachable(in.Addr, in.Refused)
 	m.loader.OnUnreachable(now, in.Addr, in.Refused)
 	if in.Refused {

@@ -37,6 +37,7 @@ type connection struct {
 	// and are lost.
 	failsAt member.Time
 
+	packet  int           // the size of one with a full segment
 	oneOff  bool          // it was opened for a join or a fresh probe
 	keepFor time.Duration // after idleAt; see kept.go
 }
@@ -49,13 +50,13 @@ func (c *Cluster) connect(from, to int, p *core.Packet, delay time.Duration) boo
 		conn, side = c.keptConnection(from, to)
 	}
 	if oneOff := p.Fresh || p.To.IsZero(); conn == nil || oneOff { // a join always has a connection of its own
-		conn, side = c.dial(from, to, delay), dialler
+		conn, side = c.dial(from, to, delay, p.Small), dialler
 		conn.oneOff = oneOff
 	}
 	if conn.failsAt != 0 {
 		return false
 	}
-	size := min(len(p.Payload)+frameOverhead, ethernetMTU)
+	size := min(len(p.Payload)+frameOverhead, conn.packet)
 	if !c.net.faults[c.net.link(from, to)].fits(size) || c.net.dropsAll(from, to, side) {
 		conn.hung[side] = true
 	}
@@ -127,21 +128,25 @@ func (c *Cluster) stillOpen(from, to, side int) *connection {
 
 // dial opens a connection, or returns the dial that is under way. delay is how long the first frame
 // would take.
-func (c *Cluster) dial(from, to int, delay time.Duration) *connection {
+func (c *Cluster) dial(from, to int, delay time.Duration, small bool) *connection {
+	packet := ethernetMTU
+	if small {
+		packet = smallMTU
+	}
 	link := c.net.link(from, to)
 	conn := c.net.connections[link]
 	if conn == nil {
 		conn = new(connection)
 		c.net.connections[link] = conn
 	}
-	if c.now < conn.failsAt && conn.life[dialler] == c.nodes[from].life {
+	if c.now < conn.failsAt && conn.life[dialler] == c.nodes[from].life && conn.packet <= packet {
 		return conn
 	}
-	*conn = connection{opened: c.now, life: [2]uint64{c.nodes[from].life, c.nodes[to].life}}
+	*conn = connection{opened: c.now, packet: packet, life: [2]uint64{c.nodes[from].life, c.nodes[to].life}}
 	c.shakeHands(from, to)
 	there, back := c.net.faults[link], c.net.faults[c.net.link(to, from)]
 	// A host refuses before the handshake, whose size then does not matter.
-	stalls := c.nodes[to].machine != nil && (!there.fits(ethernetMTU) || !back.fits(ethernetMTU))
+	stalls := c.nodes[to].machine != nil && (!there.fits(packet) || !back.fits(packet))
 	switch {
 	case there.TCP == TCPRefused:
 		conn.failsAt = c.now.Add(delay / 2)

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -149,5 +151,127 @@ func TestWithoutUDPNeitherLossNorAFullLinkMakesASuspect(t *testing.T) {
 		if n := c.Stats().Suspicions; n > 0 {
 			t.Errorf("%s: %d suspicions", name, n)
 		}
+	}
+}
+
+// silence cuts the last of some nodes off, and waits until the others list it as dead.
+func silence(t *testing.T, c *Cluster, nodes int, within time.Duration) {
+	t.Helper()
+	last := nodes - 1
+	c.Kill(last)
+	c.CutBoth([]int{last}, span(0, last))
+	until(t, c, within, "all list it as dead", func() bool {
+		return !slices.ContainsFunc(span(0, last), func(i int) bool { return c.StateOf(i, last) != member.Dead })
+	})
+	if n := c.Stats().FalseDeaths; n > 0 {
+		t.Errorf("%d false deaths", n)
+	}
+}
+
+// crowd lets 20 nodes join the first ones at once, and then four in each second.
+func crowd(t *testing.T, first, nodes int, fault LinkFault) *Cluster {
+	c := newCluster(t, Options{Nodes: nodes, Seed: 1})
+	c.SetLinkFault(span(0, nodes), span(0, nodes), fault)
+	c.Start(0)
+	for i := 1; i < first; i++ {
+		c.Start(i, 0)
+	}
+	c.Run(15 * time.Second)
+	for i := first; i < nodes; i++ {
+		c.After(time.Duration(max(i-first-20, 0))*250*time.Millisecond, func() { c.Start(i, 0) })
+	}
+	return c
+}
+
+func TestASilentHostIsNoticedWhileACrowdJoins(t *testing.T) {
+	testsize.Slow(t)
+	for _, fault := range []LinkFault{{}, {NoUDP: true}} {
+		c := crowd(t, 10, 70, fault)
+		c.Run(2 * time.Second)
+		silence(t, c, 10, 25*time.Second)
+	}
+}
+
+func TestACrowdWithoutCPUTimeKillsNobody(t *testing.T) {
+	testsize.Large(t)
+	for _, fault := range []LinkFault{{}, {NoUDP: true}} {
+		c := crowd(t, 10, 100, fault)
+		c.ShareCPU(span(0, 100), CPU{Cores: 0.3})
+		c.Run(100 * time.Second)
+		if n := c.Stats().FalseDeaths; n > 0 {
+			t.Errorf("%+v: %d false deaths", fault, n)
+		}
+	}
+}
+
+// Each node runs for a moment and is then throttled, as under a CPU quota. The longest stall counts as a pause.
+func TestASilentHostIsNoticedAmongThrottledMembers(t *testing.T) {
+	const nodes, ms = 6, time.Millisecond
+	for _, stall := range []time.Duration{300 * ms, 700 * ms, 1500 * ms} {
+		c := formed(t, nodes, 1)
+		for i := range nodes - 1 {
+			c.Run(stall / 3)
+			every(c, stall+time.Duration(10+i)*ms, func(int) {
+				c.Pause(i)
+				c.After(stall, func() { c.Resume(i) })
+			})
+		}
+		c.Run(15 * time.Second)
+		silence(t, c, nodes, 10*time.Second+25*stall)
+	}
+}
+
+func TestWithoutUDPLargeMessagesHideNoSilentHost(t *testing.T) {
+	testsize.Slow(t)
+	for _, nodes := range []int{5, 12} {
+		c := onStreams(t, nodes, 1)
+		overfill(c, 3, 30_000)
+		c.Run(20 * time.Second)
+		if n := c.Stats().Suspicions; n > 0 {
+			t.Errorf("%d nodes: %d suspicions", nodes, n)
+		}
+		silence(t, c, nodes, 20*time.Second)
+	}
+}
+
+func TestASmallGroupSeesAllAliveSoonAfterALongCut(t *testing.T) {
+	testsize.Slow(t)
+	const few, nodes = 3, 30
+	for _, seconds := range []int{33, 44, 55, 62} {
+		c := formed(t, nodes, uint64(seconds))
+		c.CutBoth(span(0, few), span(few, nodes))
+		c.Run(time.Duration(seconds) * time.Second)
+		c.Heal()
+		until(t, c, 2*time.Second, "full views", c.Full)
+	}
+}
+
+func TestDataPassesAPathWithoutUDPAndLargePackets(t *testing.T) {
+	all := span(0, 4)
+	for name, prepare := range map[string]func() *Cluster{
+		"idle": func() *Cluster { return formed(t, len(all), 1) },
+		"with open connections": func() *Cluster {
+			c := formed(t, len(all), 1)
+			every(c, 200*time.Millisecond, func(n int) { call(c, n%len(all), 5000, 0) })
+			c.Run(5 * time.Second)
+			return c
+		},
+		"before the join": func() *Cluster {
+			c := newCluster(t, Options{Nodes: len(all), Seed: 1})
+			c.After(0, func() { c.StartAll(0) })
+			return c
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := prepare()
+			c.SetLinkFault(all, all, LinkFault{NoUDP: true, MTU: 1280})
+			c.Run(time.Second)
+			putAndConfirm(c, 1, "k", strings.Repeat("v", 20_000))
+			until(t, c, 30*time.Second, "all show the write", showKey(c, all, "k"))
+			c.Run(40 * time.Second)
+			if n := c.Stats().FalseDeaths; n > 0 || !c.Full() {
+				t.Errorf("%d false deaths; full views: %t", n, c.Full())
+			}
+		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // flow is the frames that one node is sending to another, over at least one link with a bandwidth.
@@ -18,6 +19,8 @@ type flow struct {
 
 	reported     member.Time // when the first frame began, or its progress was last reported
 	reportedSent int64       // sent at that time
+
+	secondOpen, secondIdle member.Time // when a second connection is ready, and when it is closed; see overtake
 }
 
 type frame struct {
@@ -50,6 +53,31 @@ func (c *Cluster) queueFrame(from, to int, p *core.Packet, delay time.Duration) 
 	}
 	size := onWire(len(p.Payload)) * millionth
 	f.frames, f.left = append(f.frames, frame{c.deliveryOf(p), size, delay}), f.left+size
+	return true
+}
+
+// overtake sends a datagram beside a flow if it asks for a connection of its own, and reports whether it has.
+func (c *Cluster) overtake(from, to int, p *core.Packet, delay time.Duration) bool {
+	f := c.net.flowOn[c.net.link(from, to)]
+	if f == nil || !p.Fresh || wire.Type(p.Payload[0]) != wire.TypeDetour {
+		return false
+	}
+	if c.now >= f.secondIdle {
+		const trips = 3 // of TCP, TLS and the proof of the key
+		there, _ := c.net.transmit(c.now, from, to, handshakeBytes, true)
+		back, _ := c.net.transmit(c.now, to, from, handshakeBytes, true)
+		f.secondOpen = c.now.Add(trips * (there + back))
+		c.stats.Connections++
+	}
+	opening := max(f.secondOpen.Sub(c.now), 0)
+	if opening > dialTimeout {
+		f.secondIdle = c.now.Add(dialTimeout)
+		c.breakStream(from, to, dialTimeout)
+		return true
+	}
+	f.secondIdle = c.now.Add(opening + idleDialled)
+	wait, _ := c.net.transmit(c.now, from, to, len(p.Payload), true)
+	c.deliverAfter(opening+wait+delay, from, to, p)
 	return true
 }
 

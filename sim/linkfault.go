@@ -18,7 +18,8 @@ type LinkFault struct {
 	TCP TCPFault
 	// MTU is the size of the largest IPv4 packet that passes, headers included; 0 means any. Larger ones
 	// are dropped without an ICMP error. Below 1,500, a connection hangs at its first full segment. No
-	// new one can be opened by either side, since the TLS handshake has such segments.
+	// new one can be opened by either side, since the TLS handshake has such segments. Connections that
+	// stand in for UDP need only 1,280.
 	MTU int
 	// NAT lets only replies pass: datagrams for 30 s after the last one in the other direction, and
 	// frames on connections that the other side has opened.
@@ -48,6 +49,8 @@ const (
 	frameOverhead = 20 + 32 + 22 + 4
 	// ethernetMTU is the size of a packet with a full segment.
 	ethernetMTU = 1500
+	// smallMTU is that size on a connection with small segments.
+	smallMTU = 1280
 )
 
 // SetLinkFault replaces the fault of the links from some nodes to others, one way. To affect all that

@@ -165,7 +165,7 @@ func (c *Cluster) sendStream(from, to int, p *core.Packet, delay time.Duration, 
 		c.breakStream(from, to, brokenAfter)
 		return
 	}
-	if !c.queueFrame(from, to, p, delay) {
+	if !c.overtake(from, to, p, delay) && !c.queueFrame(from, to, p, delay) {
 		wait, _ := c.net.transmit(c.now, from, to, len(p.Payload), true)
 		c.deliverFrame(delay+wait, from, to, c.deliveryOf(p))
 	}

@@ -35,6 +35,7 @@ const (
 	FeatureSave
 	FeatureSyncState
 	FeatureCongested
+	FeatureProgress
 )
 
 var features = [...]struct {
@@ -61,6 +62,7 @@ var features = [...]struct {
 	FeatureSave:              {"save", 6, "0.6", "members say when writes are on their disks"},
 	FeatureSyncState:         {"sync-state", 7, "0.7", "the state of the initial sync goes only to members that ask"},
 	FeatureCongested:         {"congested", 7, "0.7", "members tell each other when a link is full"},
+	FeatureProgress:          {"progress", 7, "0.7", "the receiver of a slow frame reports its progress"},
 }
 
 // Supports reports whether a version has a feature.

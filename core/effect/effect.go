@@ -62,11 +62,15 @@ const (
 
 // Send is one payload for one peer.
 type Send struct {
-	To         member.NodeID // zero: any node that answers at Addr
-	Addr       netip.AddrPort
-	Lane       Lane
-	Use        Use
-	Fresh      bool // a frame that must not use a connection that was opened for others
+	To    member.NodeID // zero: any node that answers at Addr
+	Addr  netip.AddrPort
+	Lane  Lane
+	Use   Use
+	Fresh bool // a frame that must not use a connection that was opened for others
+	// Small asks for small TCP segments, if a connection has to be opened.
+	Small bool
+	// Urgent marks a datagram that a verdict waits for. Without UDP it is worth a new connection.
+	Urgent     bool
 	start, end int
 	tail       []byte // the rest of the payload, which is not in the arena
 }

@@ -8,6 +8,7 @@
 //   - route.go: the Router, the choice of a lane, and the faults that are reported;
 //   - path.go: the tests of the two lanes to one peer;
 //   - fallback.go: when datagrams take streams, to one peer or to all;
+//   - segments.go: which connections avoid large packets;
 //   - tunnel.go: frames in datagrams, for a peer that streams do not reach.
 //
 // If neither lane works, the other members carry the data: each of them has all of it.

@@ -34,13 +34,13 @@ func (r *Router) reviewFallback(now member.Time) {
 
 // isAwaited reports whether a caller or a verdict waits for a payload. The others are not worth a new connection: rumors
 // and digests go to random members, and soon meet one whose path is known.
-func isAwaited(payload []byte) bool {
+func isAwaited(s *effect.Send, payload []byte) bool {
 	t, _, _, _ := wire.Next(payload)
 	switch t {
 	case wire.TypeRelay, wire.TypeWriteBroadcasts, wire.TypeDirect, wire.TypeAnswer, wire.TypeSave, wire.TypePingReq:
 		return true
 	}
-	return false
+	return s.Urgent
 }
 
 // isDeaf reports whether no datagram has come, although some probe should have.

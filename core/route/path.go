@@ -62,7 +62,9 @@ type streamLane struct {
 	used      member.Time // when data last went over it
 	heard     member.Time // when any frame came last
 	answered  member.Time
-	recovered member.Time // when it first answered after it was avoided
+	recovered member.Time  // when it first answered after it was avoided
+	fullSize  bool         // its connection may have full segments
+	slow      effect.Timer // runs while frames take seconds, so that urgent datagrams take a second connection
 
 	// While streams fail, large datagrams tell whether their size is the cause.
 	largeTests    int
@@ -81,6 +83,8 @@ const (
 	// useTest is the pause between pings on a stream that carries data. The receiver of a long
 	// transfer sends them, too, which tells the sender that the stream makes progress.
 	useTest = 2 * time.Second
+	// slowFor outlasts the pause between two reports of progress, also if a frame ends in it.
+	slowFor = 3 * time.Second
 	// useRun is after how long without data a stream no longer counts as in use.
 	useRun = 10 * time.Second
 	// dialMax is a little more than the time after which a driver gives up opening a stream.
@@ -156,6 +160,7 @@ func (p *path) onStreamUse(now member.Time) {
 		s.tested = now
 	}
 	s.used = now
+	s.fullSize = s.fullSize || !p.lacksUDP()
 	if s.waiting != 0 {
 		p.r.cfg.Congestion.OnStreamWait(now, p.peer, now.Sub(s.waiting))
 	}

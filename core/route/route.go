@@ -48,6 +48,7 @@ type Router struct {
 	due   member.Time // no path is due before
 
 	fallback fallback
+	timedOut bool // some dial has failed without a refusal
 
 	queued  int    // bytes in all tunnels
 	dropped uint64 // frames that no tunnel has carried
@@ -170,9 +171,15 @@ func (r *Router) Choose(now member.Time) {
 		case s.Use != effect.Data:
 		case s.Lane == effect.Stream:
 			r.chooseForFrame(now, s)
-		case r.detours(s.To, r.fallback.total && isAwaited(out.Payload(s))) && r.pathTo(now, s.To) != nil:
+		case r.detours(s.To, r.fallback.total && isAwaited(s, out.Payload(s))) && r.pathTo(now, s.To) != nil:
 			s.Lane, s.Use = effect.Stream, effect.Detoured
+			s.Fresh = s.Urgent && r.byID[s.To].stream.slow.Running(now)
 			r.cfg.Congestion.OnDetour(now, s.To)
+		}
+	}
+	for i := range out.Sends {
+		if s := &out.Sends[i]; s.Lane == effect.Stream {
+			r.chooseSegments(now, s)
 		}
 	}
 }
@@ -224,7 +231,8 @@ func (r *Router) Knock(now member.Time, id member.NodeID, whole bool) {
 }
 
 // Unreachable tells the router that no stream to an address could be opened.
-func (r *Router) Unreachable(now member.Time, addr netip.AddrPort) {
+func (r *Router) Unreachable(now member.Time, addr netip.AddrPort, refused bool) {
+	r.timedOut = r.timedOut || !refused
 	for _, p := range r.paths {
 		if at, _, _ := r.cfg.Members.Reach(p.peer); at == addr {
 			p.onDialFailed(now)
@@ -281,6 +289,14 @@ func (r *Router) OnFrame(now member.Time, from member.NodeID, isTest bool) {
 	p.stream.heard = now
 	if !isTest {
 		p.onStreamUse(now)
+	}
+}
+
+// OnProgress notes that a slow frame to or from a member has advanced.
+func (r *Router) OnProgress(now member.Time, id member.NodeID) {
+	r.OnFrame(now, id, true)
+	if p := r.byID[id]; p != nil {
+		p.stream.slow.Start(now, slowFor)
 	}
 }
 

@@ -20,7 +20,8 @@ func (pr *prober) askHelpers(now member.Time) {
 // skipsHelpers reports whether the probe ends after its second ping. Behind a long queue, helpers would take two more round
 // trips to say what the witnesses say.
 func (pr *prober) skipsHelpers(now member.Time) bool {
-	return pr.probe.stage == repeated && !pr.probe.late && pr.cfg.Congestion.Standing(now) >= pr.cfg.Timing.ProbePeriod/2
+	queued := pr.cfg.Congestion.Standing(now) >= pr.cfg.Timing.ProbePeriod/2 || pr.backlog.Running(now)
+	return pr.probe.stage == repeated && !pr.probe.late && queued
 }
 
 // onNack counts a helper that is healthy and got no answer from the target. It reports false

@@ -60,11 +60,12 @@ type prober struct {
 	judge    *judge
 
 	probe   probe
-	knocked probe       // the last one that was starved or failed behind a queue, and whose target's host may still refuse
-	scouted probe       // the last scout; its answer may come when another probe has begun
-	next    member.Time // when the next probe begins
-	urgent  *entry      // the next target, if it is probed out of turn
-	chosen  []*entry    // the last result of helpers, reused
+	knocked probe        // the last one that was starved or failed behind a queue, and whose target's host may still refuse
+	scouted probe        // the last scout; its answer may come when another probe has begun
+	next    member.Time  // when the next probe begins
+	urgent  *entry       // the next target, if it is probed out of turn
+	backlog effect.Timer // runs while streams that stand in for UDP have slow frames
+	chosen  []*entry     // the last result of helpers, reused
 }
 
 // tick moves the probe under way on, and starts the next one when the period is over (SWIM
@@ -146,10 +147,9 @@ func (pr *prober) start(now member.Time) {
 	}
 }
 
-// ping pings a member. A suspect is told first what it is accused of, so
-// that it can refute at once (Lifeguard's buddy system, section IV-C).
+// ping pings a member.
 func (pr *prober) ping(now member.Time, e *entry, seq wire.Seq, lane effect.Lane) {
-	pr.send.open(e, lane)
+	pr.send.probe(e, seq, lane)
 	switch {
 	case lane == effect.Datagram:
 		pr.answers.await(now, e, seq)
@@ -158,10 +158,6 @@ func (pr *prober) ping(now member.Time, e *entry, seq wire.Seq, lane effect.Lane
 		// open for ever.
 		pr.cfg.Out.Last().Fresh = true
 	}
-	if e.state == member.Suspect {
-		pr.send.accuse(wire.Accuse{Subject: e.ID(), Claim: e.claim(), Accuser: e.accuser()})
-	}
-	pr.send.ping(seq)
 }
 
 // failed ends a probe without an answer, and lets the judge suspect the target. Each helper
@@ -180,7 +176,12 @@ func (pr *prober) failed(now member.Time) {
 		return
 	}
 	pr.cfg.Out.Report(effect.Event{Kind: effect.ProbeFailed, ID: p.target.ID(), Name: p.target.Name(), Claim: p.target.claim(), Count: p.nacks, Total: p.asked})
-	if !p.late && !p.early {
+	if p.late || p.early {
+		if p.dialed == 0 && pr.cfg.laneTo(p.target.ID()) == effect.Stream && pr.judge.mayWatch(now, p.target) { // no ping has reached it yet
+			pr.send.probe(p.target, pr.send.nextSeq(), effect.Stream)
+		}
+		pr.judge.watch(now, p.target)
+	} else {
 		if control := pr.cfg.Congestion; p.dialed == 0 && control.State(now) < congestion.Overloaded && control.SpendScout(now) { // its answer comes before those of the witnesses
 			pr.scout(now, p.target)
 		}
@@ -237,8 +238,15 @@ func (pr *prober) deadline() member.Time {
 // onPause drops the probe under way, since its answers may have been missed, and begins the next
 // one soon.
 func (pr *prober) onPause(now member.Time) {
+	if pr.probe.waiting() {
+		pr.judge.watch(now, pr.probe.target)
+	}
+	again := pr.probe.stage == idle && pr.answers.resumed != 0 // a node that runs only for moments would never probe
 	pr.probe, pr.knocked = probe{}, probe{}
-	pr.next = now.Add(draw.Within(pr.cfg.Rand, pr.cfg.Timing.ProbeTimeout))
+	pr.next = now
+	if !again {
+		pr.next = now.Add(draw.Within(pr.cfg.Rand, pr.cfg.Timing.ProbeTimeout))
+	}
 }
 
 // forget drops what concerns a member that is no longer in the table.

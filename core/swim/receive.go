@@ -51,6 +51,7 @@ func (m *Machine) Heard(now member.Time, id member.NodeID) {
 	e, known := m.table.find(id)
 	if known {
 		e.heard = now
+		m.judge.onHeard(now, e)
 	}
 	// A seed that has left may still answer now and then. Each answer would begin a new silence, in
 	// which suspicions do not age.
@@ -83,6 +84,7 @@ func (m *Machine) OnAck(now member.Time, from effect.Peer, a *wire.Ack) (unmeasu
 	if e, known := m.table.find(from.ID); known && !a.Relayed {
 		if e.state != member.Left {
 			m.evidence.onAnswer(now)
+			m.judge.onControl(now, from.ID, a.Seq)
 		}
 		if from.Lane == effect.Datagram {
 			m.answers.onAck(now, e, a.Seq)

@@ -12,19 +12,20 @@ import (
 
 // relay is an indirect probe that this node runs for another member.
 type relay struct {
-	asker    effect.Peer
-	theirs   wire.Seq // the number of the asker's request
-	ours     wire.Seq // the number of this node's pings
-	target   member.NodeID
-	nackAt   member.Time // when to tell the asker that the target does not answer
-	expireAt member.Time // when an answer is of no use any more
-	nacked   bool
-	addr     netip.AddrPort // of the target
-	again    int            // how many more pings to send
-	pace     time.Duration  // between two pings
-	next     member.Time    // when the next ping, the nack or the end is due
-	queued   bool           // the answer has to wait behind other packets of the target
-	urgent   bool           // the target's host has refused a stream from the asker
+	asker     effect.Peer
+	theirs    wire.Seq // the number of the asker's request
+	ours      wire.Seq // the number of this node's pings
+	target    member.NodeID
+	nackAt    member.Time // when to tell the asker that the target does not answer
+	expireAt  member.Time // when an answer is of no use any more
+	nacked    bool
+	asWitness bool           // its nack is an accusation
+	addr      netip.AddrPort // of the target
+	again     int            // how many more pings to send
+	pace      time.Duration  // between two pings
+	next      member.Time    // when the next ping, the nack or the end is due
+	queued    bool           // the answer has to wait behind other packets of the target
+	urgent    bool           // the target's host has refused a stream from the asker
 }
 
 // relays runs the indirect probes that others ask this node for.
@@ -35,7 +36,7 @@ type relays struct {
 	health   *health
 	schedule *schedule
 	answers  *answers
-	forming  *forming
+	judge    *judge
 	degraded *degraded
 	drops    *drops
 	payload  *payload
@@ -58,6 +59,7 @@ const relaysPerAsker = 8
 // onPingReq probes a target for another member (SWIM section 3.1).
 func (rs *relays) onPingReq(now member.Time, from effect.Peer, req *wire.PingReq) {
 	e, known := rs.table.find(req.Target)
+	asWitness := known && req.Budget >= rs.cfg.Timing.ProbePeriod
 	refuses := rs.payload.refuses
 	urgent := refuses != nil && refuses.ID() == req.Target
 	if urgent && rs.schedule.heardInBeat(now, refuses) {
@@ -67,6 +69,11 @@ func (rs *relays) onPingReq(now member.Time, from effect.Peer, req *wire.PingReq
 	if !urgent && known && e.isLate(now) { // it is alive, and a ping would only add to its queue
 		rs.hearComplaint(now, e, from, req)
 		rs.answerFor(from, req)
+		return
+	}
+	if !urgent && known && rs.judge.isSilent(e) {
+		rs.send.reply(from)
+		rs.send.nack(req.Seq, asWitness)
 		return
 	}
 	if len(rs.running) >= relaysMax || rs.countOf(from.ID) >= relaysPerAsker {
@@ -82,12 +89,12 @@ func (rs *relays) onPingReq(now member.Time, from effect.Peer, req *wire.PingReq
 	// The nack leaves at 80 % of the asker's budget (Lifeguard section IV-A).
 	standing, lane := rs.cfg.Congestion.Standing(now), rs.cfg.laneTo(req.Target)
 	if known && standing > 0 && lane == effect.Stream { // each stream has a queue of its own, and a frame shows only when it is whole
-		standing = max(standing, e.heard.Add(rs.cfg.Timing.Suspicion).Sub(now))
+		standing = max(rs.cfg.queueTo(now, e), e.heard.Add(rs.cfg.Timing.Suspicion).Sub(now))
 	}
 	nackAt := now.Add(budget*4/5 + standing)
 	r := relay{
 		asker: from, theirs: req.Seq, ours: rs.send.nextSeq(), target: req.Target,
-		nackAt: nackAt, expireAt: now.Add(budget + standing), next: nackAt, addr: to, urgent: urgent,
+		nackAt: nackAt, expireAt: now.Add(budget + standing), next: nackAt, addr: to, urgent: urgent, asWitness: asWitness,
 	}
 	r.queued = lane == effect.Stream || standing > 0
 	if r.pace = budget / 4; r.pace > rs.cfg.Timing.ProbeTimeout && lane == effect.Datagram {
@@ -97,6 +104,9 @@ func (rs *relays) onPingReq(now member.Time, from effect.Peer, req *wire.PingReq
 	rs.ping(now, &r, lane)
 	if urgent && lane != effect.Stream {
 		rs.ping(now, &r, effect.Stream)
+	}
+	if asWitness && (rs.judge.busy(now) || rs.cfg.Congestion.CPUDelay(now) >= rs.cfg.Timing.ProbePeriod) { // the relay will send no nack
+		rs.judge.watch(now, e)
 	}
 }
 
@@ -176,11 +186,11 @@ func (rs *relays) tick(now member.Time) {
 		}
 		if now >= r.nackAt && !r.nacked {
 			r.nacked, r.next = true, r.expireAt
-			if rs.forming.underway(now) || rs.busy(now) { // a nack would claim that this node is healthy
+			if rs.judge.busy(now) || rs.busy(now) { // a nack would claim that this node is healthy
 				continue
 			}
 			rs.send.reply(r.asker)
-			rs.send.nack(r.theirs)
+			rs.send.nack(r.theirs, r.asWitness)
 		}
 		if now >= r.expireAt {
 			rs.drop(i)

@@ -1,7 +1,10 @@
 package swim
 
 import (
+	"time"
+
 	"github.com/hearsay-gossip/hearsay/core/congestion"
+	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -98,7 +101,52 @@ func (j *judge) eachCalled(visit func(*entry)) {
 // suspectAbsent makes a member a suspect for which half of SuspicionMax is over.
 func (j *judge) suspectAbsent(now member.Time, e *entry) {
 	j.accept(now, e, j.table.self.ID())
+	j.prolongSearch(now)
 	if s := &e.suspicion; s.open() {
 		s.started = min(s.started, j.evidence.connectedTime(now).Add(-j.cfg.Timing.SuspicionMax/2))
+	}
+}
+
+// search follows a roll call. This node may be the one that is cut off, and soon has nobody left to probe whose answer would
+// show that the cut has ended. So it pings an absent member in each period, for as long as its probes would have gone on.
+type search struct {
+	next  effect.Timer // stopped unless a search is under way
+	until member.Time
+}
+
+// prolongSearch adds the time that the probe of one member takes in the worst local health.
+func (j *judge) prolongSearch(now member.Time) {
+	t := &j.cfg.Timing
+	j.search.until = max(j.search.until, now.Add(t.SuspicionMax)).Add(t.ProbePeriod * time.Duration(t.HealthMax+1))
+	j.search.next.Start(now, draw.Within(j.cfg.Rand, t.ProbePeriod))
+}
+
+func (j *judge) tickSearch(now member.Time) {
+	if !j.search.next.Due(now) {
+		return
+	}
+	j.search.next.Start(now, j.cfg.Timing.ProbePeriod)
+	if now >= j.search.until {
+		j.search = search{}
+	}
+	if e := j.table.entries[draw.Below(j.cfg.Rand, j.table.Len())]; e.state == member.Suspect || e.state == member.Dead {
+		j.send.probe(e, j.send.nextSeq(), effect.Datagram)
+	}
+}
+
+// endSearch is called when this node learns that it was cut off. It lets a batch of the dead refute at once.
+func (j *judge) endSearch(now member.Time) {
+	if j.search.next.Stopped() {
+		return
+	}
+	j.search = search{}
+	left := rollBatch
+	for _, e := range j.table.gone {
+		if e.state == member.Dead && left > 0 {
+			left--
+			j.send.open(e, effect.Datagram)
+			j.send.introduce(j.table.self)
+			j.send.accuse(e.verdict(now))
+		}
 	}
 }

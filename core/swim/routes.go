@@ -2,6 +2,7 @@ package swim
 
 import (
 	"net/netip"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -38,6 +39,33 @@ func (m *Machine) OnFrame(now member.Time, id member.NodeID) {
 		m.answers.excuse(now, e, m.cfg.Timing.Suspicion+m.cfg.Congestion.Standing(now))
 	}
 	m.judge.heardThroughQueue(now, e)
+}
+
+// OnProgress tells the machine that a slow frame to or from a member without UDP has advanced. Only a running process makes that known, so
+// it stands for the answers that wait behind the frame.
+func (m *Machine) OnProgress(now member.Time, id member.NodeID) {
+	m.prober.backlog.Start(now, progressWait)
+	m.OnFrame(now, id)
+	m.Heard(now, id)
+}
+
+// progressWait is how long a stream with a backlog takes to show progress: a second until the report, and one for its way.
+const progressWait = 2 * time.Second
+
+// showsProgress reports whether a member answers on a stream, and reports the progress of frames. If it is gone, its stream has failed,
+// too, so that also holds for a node without any datagrams.
+func (c *Config) showsProgress(now member.Time, e *entry) bool {
+	deaf := now.Sub(c.Congestion.LastDatagram()) >= 2*c.Timing.Suspicion
+	return (deaf || c.laneTo(e.ID()) == effect.Stream) && e.Protocol().Supports(wire.FeatureProgress)
+}
+
+// queueTo returns by how much queues delay a sign of life of a member that is pinged.
+func (c *Config) queueTo(now member.Time, e *entry) time.Duration {
+	standing := c.Congestion.Standing(now)
+	if standing > progressWait && c.showsProgress(now, e) && c.Congestion.CPUDelay(now) < c.Timing.ProbePeriod/2 {
+		return progressWait
+	}
+	return standing
 }
 
 // TellSuspect tells a member on a lane that it is suspected, if it is.

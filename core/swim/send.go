@@ -49,6 +49,17 @@ func (s *sender) ping(seq wire.Seq) {
 	s.cfg.Out.Last().Use = effect.Test
 }
 
+// probe opens a send with a ping that a verdict may depend on. A suspect is told first what it is accused of, so
+// that it can refute at once (Lifeguard's buddy system, section IV-C).
+func (s *sender) probe(e *entry, seq wire.Seq, lane effect.Lane) {
+	s.open(e, lane)
+	s.cfg.Out.Last().Small = lane == effect.Stream
+	if e.state == member.Suspect {
+		s.accuse(wire.Accuse{Subject: e.ID(), Claim: e.claim(), Accuser: e.accuser()})
+	}
+	s.ping(seq)
+}
+
 // ack answers a ping. A relayed ack says that another member is alive, which this node was
 // asked to ping.
 func (s *sender) ack(seq wire.Seq, relayed bool) {
@@ -65,7 +76,8 @@ func (s *sender) pingReq(seq wire.Seq, target *entry, budget time.Duration) {
 	s.cfg.Out.Add(&s.pingReqs)
 }
 
-func (s *sender) nack(seq wire.Seq) {
+func (s *sender) nack(seq wire.Seq, accuses bool) {
+	s.cfg.Out.Last().Urgent = accuses
 	s.nacks = wire.Nack{Seq: seq}
 	s.cfg.Out.Add(&s.nacks)
 }

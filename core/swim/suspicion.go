@@ -23,7 +23,7 @@ type suspicion struct {
 	next        member.Time   // when to consider it again
 	heldUp      time.Duration // see judge.credit
 	accusers    []member.NodeID
-	seq         wire.Seq        // the number with which witnesses were asked last
+	seq         wire.Seq        // the number with which witnesses are asked
 	asked       int             // how often witnesses were asked
 	denials     int             // witnesses that reached the member
 	denier      member.NodeID   // the last of them
@@ -53,7 +53,11 @@ type judge struct {
 	witnesses *witnesses
 	crashes   *crashes
 	rollCall  rollCall
-	suspects  []*entry // with a suspicion, quiet or not
+	search    search
+	starved   effect.Timer // runs if this node has lately waited long for the CPU
+	watches   []*watch
+	control   member.NodeID // has answered a ping last
+	suspects  []*entry      // with a suspicion, quiet or not
 }
 
 // asksMax is how often witnesses that do not answer are asked. Even if nine in ten packets are
@@ -95,10 +99,12 @@ func (j *judge) impaired() bool {
 	return j.table.self.complaints.degraded != 0 && !j.cfg.off(RuleImpaired)
 }
 
-// suspect handles a public accusation, unless a crowd has lately arrived.
+// suspect handles a public accusation. If a crowd has lately arrived, it stays quiet until there are enough accusers.
 func (j *judge) suspect(now member.Time, e *entry, accuser member.NodeID) {
-	if !j.forming.crowded(now) {
+	if !j.forming.crowded(now) || e.state == member.Suspect {
 		j.accept(now, e, accuser)
+	} else if j.addAccuser(now, e, accuser) {
+		j.consider(now, e)
 	}
 }
 
@@ -241,16 +247,15 @@ func (j *judge) consider(now member.Time, e *entry) {
 	if j.considerRefused(now, e) {
 		return
 	}
-	if j.forming.underway(now) || j.cfg.Congestion.State(now) == congestion.Starved {
-		j.postpone(now, e)
-		return
-	}
 	if e.suspicion.public == 0 && j.convinced(now, e) {
 		j.publish(now, e)
 	}
-	if e.suspicion.public == 0 {
+	switch {
+	case j.busy(now):
+		j.postpone(now, e)
+	case e.suspicion.public == 0:
 		j.considerQuiet(now, e)
-	} else {
+	default:
 		j.considerPublic(now, e)
 	}
 }
@@ -288,8 +293,11 @@ func (j *judge) considerQuiet(now member.Time, e *entry) {
 func (j *judge) considerPublic(now member.Time, e *entry) {
 	s, t := &e.suspicion, j.cfg.Timing.among(j.table.Live())
 	age := j.ageOf(now, e) + s.heldUp
-	known := j.knownFor(now, e) - 2*j.cfg.Congestion.Standing(now)  // the rumor and the refutation take two hops each
-	if j.cfg.laneTo(e.ID()) == effect.Stream && j.corroborated(e) { // failed probes are the first sign that streams have a backlog
+	known := j.knownFor(now, e) - j.cfg.queueTo(now, e)
+	if !j.cfg.showsProgress(now, e) { // the rumor and the refutation take two hops each
+		known -= j.cfg.queueTo(now, e)
+	}
+	if j.cfg.laneTo(e.ID()) == effect.Stream && (!j.cfg.showsProgress(now, e) || j.cfg.Congestion.CPUDelay(now) > 0) && j.corroborated(e) { // failed probes are the first sign that streams have a backlog
 		t.Suspicion = min(j.evidence.health.stretch(t.Suspicion), t.SuspicionMax)
 	}
 	if age >= t.SuspicionMax/2 {
@@ -364,7 +372,10 @@ func (j *judge) tick(now member.Time) {
 
 // deadline returns when tick has something to do.
 func (j *judge) deadline() member.Time {
-	at := j.rollCall.round.Deadline()
+	at := min(j.rollCall.round.Deadline(), j.search.next.Deadline())
+	for _, w := range j.watches {
+		at = min(at, w.next)
+	}
 	for _, e := range j.suspects {
 		at = min(at, e.suspicion.next)
 	}
@@ -390,11 +401,12 @@ func (j *judge) drop(e *entry) {
 	}
 }
 
-// clear ends the suspicion of a member, if there is one.
+// clear ends the suspicion and the watch of a member, if there are any.
 func (j *judge) clear(e *entry) {
 	if e.suspicion.open() {
 		j.drop(e)
 	}
+	j.unwatch(e)
 }
 
 // becomeGone changes the state of a member to dead or left, as claim c says, and spreads that. by
@@ -428,10 +440,17 @@ func (j *judge) spreadVerdict(now member.Time, e *entry) {
 	j.send.spreadAccuse(membership(e.ID()), e.verdict(now))
 }
 
-// postpone drops a quiet suspicion, unless witnesses may still confirm a refusal. A public one is
-// judged when the cluster has formed, and this node is not starved.
+// postpone leaves the verdict to a watch, of this node or of another accuser. It drops a quiet suspicion whose witnesses have
+// had their time, unless a watch supports it.
 func (j *judge) postpone(now member.Time, e *entry) {
-	if s := &e.suspicion; s.public == 0 && (len(s.refusers) == 0 || j.ageOf(now, e) >= j.witnessWait()+2*j.cfg.Congestion.Standing(now)) {
+	s := &e.suspicion
+	if s.public != 0 && e.isLate(now) {
+		s.started = j.evidence.connectedTime(now)
+	}
+	if s.denials == 0 && slices.Contains(s.accusers, j.table.self.ID()) {
+		j.watch(now, e)
+	}
+	if s.public == 0 && !j.isSilent(e) && j.ageOf(now, e) >= j.witnessWait()+2*j.cfg.Congestion.Standing(now) {
 		j.drop(e)
 		return
 	}
@@ -453,6 +472,10 @@ func (j *judge) expectedDeath(now member.Time, e *entry) bool {
 // put off all verdicts for ever.
 func (j *judge) doubtSuspicions(now member.Time, cutOff bool) {
 	j.rollCall = rollCall{}
+	if cutOff {
+		j.watches = nil
+		j.endSearch(now)
+	}
 	at := j.evidence.connectedTime(now)
 	for _, e := range j.suspects {
 		if s := &e.suspicion; cutOff {

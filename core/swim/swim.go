@@ -26,7 +26,7 @@
 //     members are proven to have crashed;
 //   - rollcall.go: how a few survivors find all that are gone;
 //   - evidence.go, late.go, forming.go: when a missing answer is no evidence, because this node
-//     was cut off, a member is busy, or many members join at once;
+//     was cut off, a member is busy, or many members join at once; watch.go: how a silent member is found all the same;
 //   - claims.go: the records of members, and their accusations of each other;
 //   - routes.go: pings for other parts of the core;
 //   - degraded.go, flap.go: members that many fail to reach, or that come and go;
@@ -161,7 +161,7 @@ func (m *Machine) connect() {
 	}
 	m.relays = relays{
 		cfg: cfg, table: table, send: send, health: &m.health, schedule: &m.schedule,
-		forming: &m.forming, answers: &m.answers, degraded: &m.degraded, drops: &m.drops, payload: &m.payload,
+		judge: &m.judge, answers: &m.answers, degraded: &m.degraded, drops: &m.drops, payload: &m.payload,
 	}
 	m.claims = claims{
 		cfg: cfg, table: table, send: send, signer: &m.signer, forming: &m.forming,
@@ -184,6 +184,8 @@ func (m *Machine) Tick(now member.Time) {
 	m.prober.tick(now)
 	m.judge.tick(now)
 	m.judge.tickRollCall(now)
+	m.judge.tickSearch(now)
+	m.judge.tickWatches(now)
 	m.flaps.tick(now)
 	m.degraded.tick(now)
 	m.relays.tick(now)

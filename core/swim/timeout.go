@@ -36,7 +36,11 @@ func (pr *prober) timeoutMax() time.Duration { return pr.cfg.Timing.ProbePeriod 
 // ping costs little, so it waits only for a long queue.
 func (pr *prober) stretch(now member.Time) time.Duration {
 	control := pr.cfg.Congestion
-	if standing := control.Standing(now); standing > 0 {
+	backlog := pr.backlog.Running(now) || control.Standing(now) > progressWait
+	if backlog && pr.probe.stage != direct && pr.cfg.showsProgress(now, pr.probe.target) {
+		return max(progressWait, control.CPUDelay(now))
+	}
+	if standing := pr.cfg.queueTo(now, pr.probe.target); standing > 0 {
 		switch trip := standing + standing/4; { // the timeouts allow for a part of it
 		case pr.probe.stage == direct:
 			return max(trip-pr.probe.due.Sub(pr.probe.sent), 0)

@@ -124,14 +124,17 @@ func (w *witnesses) needed(subject *entry) int {
 }
 
 // askWitnesses pings the subject again, and asks its witnesses to ping it. The answers carry
-// the number of this attempt, suspicion.seq.
+// the number of the first attempt, suspicion.seq, so they count however late they are.
 func (j *judge) askWitnesses(now member.Time, subject *entry) {
 	s := &subject.suspicion
+	seq := j.send.nextSeq()
+	if s.asked == 0 {
+		s.seq = seq
+	}
 	s.asked++
-	s.seq = j.send.nextSeq()
-	j.answers.await(now, subject, s.seq)
+	j.answers.await(now, subject, seq)
 	j.send.open(subject, j.cfg.laneTo(subject.ID()))
-	j.send.ping(s.seq)
+	j.send.ping(seq)
 	panel, unwell := j.witnesses.of(subject), 0
 	for _, w := range panel {
 		j.askAbout(subject, w)
@@ -158,6 +161,7 @@ func (j *judge) askAbout(subject, witness *entry) {
 		return
 	}
 	j.send.open(witness, effect.Datagram)
+	j.cfg.Out.Last().Urgent = subject.suspicion.asked == 1
 	if slices.Contains(subject.suspicion.refusers, j.table.self.ID()) {
 		j.send.refusal(subject, j.table.self.ID())
 	}
@@ -165,10 +169,10 @@ func (j *judge) askAbout(subject, witness *entry) {
 }
 
 // suspicionOf returns the suspect whose witnesses were asked with sequence number seq, or nil if
-// there is none. Its suspicion is quiet, or it is unreachable and its host refuses streams.
+// there is none. Its suspicion is quiet, or it is unreachable.
 func (j *judge) suspicionOf(seq wire.Seq) *entry {
 	for _, e := range j.suspects {
-		if s := &e.suspicion; s.asked > 0 && s.seq == seq && (s.public == 0 || s.unreachable && len(s.refusers) > 0) {
+		if s := &e.suspicion; s.asked > 0 && s.seq == seq && (s.public == 0 || s.unreachable) {
 			return e
 		}
 	}
@@ -181,6 +185,7 @@ func (j *judge) onDenial(from effect.Peer, e *entry) {
 	if e.suspicion.public != 0 {
 		return // the suspicion is public: only the member itself can refute it
 	}
+	j.unwatch(e)
 	if e.suspicion.denials == 0 {
 		j.cfg.Out.Report(effect.Event{Kind: effect.MemberVouched, ID: e.ID(), Name: e.Name(), Claim: e.claim(), By: from.ID})
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/errno"
+	"github.com/hearsay-gossip/hearsay/internal/mss"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
@@ -56,7 +57,7 @@ func (t *trial) streams(ctx context.Context) attempt {
 		}
 	case <-time.After(t.Patience / 2):
 		running++
-		if canLimitPackets {
+		if mss.CanLimit {
 			for _, limit := range packetSizes {
 				begin(limit)
 			}
@@ -116,7 +117,7 @@ func (t *trial) stream(ctx context.Context, limit int) attempt {
 		dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(t.From, 0))
 	}
 	if limit > 0 {
-		dialer.Control = limitSegments(limit - headerSize(t.addr.Addr()))
+		dialer.Control = mss.Limit(limit - headerSize(t.addr.Addr()))
 	}
 	raw, err := dialer.DialContext(ctx, "tcp", t.addr.String())
 	if err != nil {

@@ -125,6 +125,7 @@ func carries(there, back link, size int) bool {
 	passes := func(l link) bool { return !l.NoUDP && (l.MTU == 0 || l.MTU >= size) }
 	dials := func(l link) bool { return l.TCP == 0 && !l.NAT }
 	udp := passes(there) && passes(back) && (!there.NAT || !back.NAT)
-	tcp := (dials(there) || dials(back)) && there.MTU == 0 && back.MTU == 0
+	fits := func(l link) bool { return l.MTU == 0 || l.MTU >= mtuMin }
+	tcp := (dials(there) || dials(back)) && fits(there) && fits(back)
 	return !there.cut && !back.cut && (udp || tcp)
 }

@@ -22,7 +22,8 @@ func TestWhichPathsAreUsable(t *testing.T) {
 		{"neither", fault{NoUDP: true, TCP: dropped}, fault{TCP: dropped}, false},
 		{"the least MTU", fault{MTU: 1280}, fault{}, true},
 		{"a smaller MTU", fault{MTU: 576}, fault{}, false},
-		{"an MTU without UDP", fault{MTU: 1400}, fault{NoUDP: true}, false},
+		{"an MTU without UDP", fault{MTU: 1400}, fault{NoUDP: true}, true},
+		{"a smaller MTU without UDP", fault{MTU: 1000}, fault{NoUDP: true}, false},
 		{"NAT", fault{NAT: true}, fault{}, true},
 		{"NAT on both sides", fault{NAT: true}, fault{NAT: true}, false},
 	} {

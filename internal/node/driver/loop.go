@@ -285,10 +285,8 @@ func (l *Loop) Step(in core.Input) {
 		switch p := &out.Packets[i]; {
 		case p.Knock:
 			l.driver.streams.Knock(p.Addr)
-		case p.Fresh:
-			l.driver.streams.SendFresh(p.To, p.Addr, p.Payload, p.Tail)
 		case p.Lane == core.Stream:
-			l.driver.streams.Send(p.To, p.Addr, p.Payload, p.Tail)
+			l.driver.streams.SendWith(p.To, p.Addr, p.Payload, p.Tail, streams.Options{Fresh: p.Fresh, Small: p.Small})
 		default:
 			l.sendDatagram(now, p)
 			l.traceSent(p)

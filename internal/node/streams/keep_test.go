@@ -133,7 +133,7 @@ func TestOnlyProbesOvertakeASlowFrame(t *testing.T) {
 		h := hosts(t, 2)
 		h[0].perKB.Store(int64(100 * time.Millisecond))
 		h[0].send(1, data(200_000), 5*time.Second)
-		h[1].pool.SendFresh(identity(0).ID(), addrOf(0), wire.Append(nil, &wire.Ping{}), nil)
+		h[1].pool.SendWith(identity(0).ID(), addrOf(0), wire.Append(nil, &wire.Ping{}), nil, Options{Fresh: true})
 		<-h[0].frames
 		h[0].send(1, wire.Append(nil, &wire.Flow{Stage: wire.FlowSent}), 0)
 		h[0].send(1, wire.Append(nil, &wire.Ack{}), 0)

@@ -39,6 +39,10 @@ type link struct {
 	arriving   time.Time // when the incomplete frame began to arrive, or was last reported; zero between frames
 	progressed time.Time // when a slow frame last advanced
 	wroteLarge time.Time // when the dialler last wrote a frame that may turn out to be slow
+	wroteSlow  time.Time // when this end last wrote a frame on which the peer may report
+	asked      bool      // this end has asked for reports
+	reports    bool      // the peer has
+	lingers    bool      // see hangUp
 
 	state     linkState
 	keepFor   time.Duration // how long it may rest; 0: this end does not keep it
@@ -70,7 +74,8 @@ func (l *link) open(conn *seal.Conn, raw net.Conn, began time.Time) bool {
 	}
 	if others := s.peers[l.peer]; len(others) >= peerMax {
 		s.cfg.Drops.Add(drops.StreamLimit)
-		s.remove(others[0])
+		quiet := slices.IndexFunc(others, func(other *link) bool { return time.Since(other.progressed) >= stallMax })
+		s.remove(others[max(quiet, 0)])
 	}
 	s.peers[l.peer] = append(s.peers[l.peer], l)
 	l.key, l.sealed = conn.Key()
@@ -168,6 +173,10 @@ func (l *link) canClose(now time.Time) bool {
 
 // enqueue adds a frame. The caller holds the pool's lock.
 func (l *link) enqueue(c class, f outFrame) {
+	if f.size() > reportedMin && !l.asked {
+		l.asked = true
+		l.signals |= signalReport
+	}
 	l.queue.push(c, f)
 	l.pool.queued += f.size()
 	l.startWriting()
@@ -251,6 +260,9 @@ func (l *link) nextFrames() (f outFrame, count int) {
 	f, count = l.queue.popRun()
 	l.unanswered = false
 	l.touch()
+	if l.asked {
+		l.wroteSlow = l.used
+	}
 	if l.dialled && f.size() > chunkSize {
 		l.wroteLarge = l.used
 	}

@@ -13,6 +13,8 @@ import (
 const (
 	// progressEvery is the pause between those reports. A faster frame causes none.
 	progressEvery = time.Second
+	// reportedMin is the size above which a frame takes several packets, so that its sender asks for reports.
+	reportedMin = 1500
 	// stallMax is for how long a slow frame may make no progress. TCP delivers nothing while it retransmits a
 	// segment, and with a timeout of a second three retransmissions take 7 s.
 	stallMax = 15 * time.Second
@@ -53,11 +55,13 @@ func (l *link) noteArrival() (due bool) {
 	return due
 }
 
-// onProgress notes that a slow frame advances, in either direction, and sends a reply unless that is 0.
+// onProgress notes that a slow frame advances, in either direction, and sends a reply if the peer has asked for reports.
 func (l *link) onProgress(reply signal) {
 	l.pool.mu.Lock()
 	l.progressed = time.Now()
-	l.tell(reply)
+	if l.reports {
+		l.tell(reply)
+	}
 	l.pool.mu.Unlock()
 	l.pool.cfg.Progress(l.peer, l.addr)
 }

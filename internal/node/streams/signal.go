@@ -17,6 +17,8 @@ const (
 	signalKeep
 	// signalKept agrees. A peer without room does not answer.
 	signalKept
+	// signalReport asks for signalReading. Older releases may have closed their socket, which a report would reset.
+	signalReport
 )
 
 var signalHead = []byte{byte(wire.TypePadding), 1}
@@ -45,6 +47,9 @@ func (l *link) onSignal(s signal) {
 	}
 	l.pool.mu.Lock()
 	defer l.pool.mu.Unlock()
+	if s&signalReport != 0 {
+		l.reports = true
+	}
 	if s&signalKeep != 0 {
 		l.grantKeep()
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/errno"
+	"github.com/hearsay-gossip/hearsay/internal/mss"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
 	"github.com/hearsay-gossip/hearsay/internal/reuse"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
@@ -129,15 +130,16 @@ type Pool struct {
 	framesSent, framesReceived atomic.Uint64
 	bytesSent, bytesReceived   atomic.Uint64
 
-	mu      sync.Mutex // never held while waiting for anything
-	closed  bool
-	links   []*link
-	dialled map[destination]*link
-	peers   map[member.NodeID][]*link // open ones, the oldest first
-	queued  int                       // bytes in all queues
-	inbound int                       // accepted streams, including those still in the handshake
-	opened  uint64
-	open    uint64 // links whose handshake is done
+	mu        sync.Mutex // never held while waiting for anything
+	closed    bool
+	links     []*link
+	dialled   map[destination]*link
+	peers     map[member.NodeID][]*link // open ones, the oldest first
+	queued    int                       // bytes in all queues
+	inbound   int                       // accepted streams, including those still in the handshake
+	opened    uint64
+	open      uint64 // links whose handshake is done
+	lingering int    // closed links whose socket is still open; see linger.go
 
 	began    time.Time // the zero of the times in history
 	history  reuse.History
@@ -153,7 +155,14 @@ type Pool struct {
 type destination struct {
 	to    member.NodeID
 	addr  netip.AddrPort
-	fresh bool // see [Pool.SendFresh]
+	fresh bool // see Options
+	small bool
+}
+
+// Options say which stream a frame needs.
+type Options struct {
+	Fresh bool // none that was opened without this option, or by the peer
+	Small bool // if one has to be opened, it has small TCP segments
 }
 
 // New returns a pool without streams.
@@ -173,15 +182,12 @@ func (s *Pool) clear() {
 // it and may be nil, is not and must never change. The zero ID stands for any node that answers at
 // the address. A payload that cannot be sent is counted as dropped.
 func (s *Pool) Send(peer member.NodeID, addr netip.AddrPort, payload, tail []byte) {
-	s.send(destination{to: peer, addr: addr}, payload, tail)
+	s.SendWith(peer, addr, payload, tail, Options{})
 }
 
-// SendFresh is like Send, but avoids the streams that Send or the peer have opened.
-func (s *Pool) SendFresh(peer member.NodeID, addr netip.AddrPort, payload, tail []byte) {
-	s.send(destination{to: peer, addr: addr, fresh: true}, payload, tail)
-}
-
-func (s *Pool) send(to destination, payload, tail []byte) {
+// SendWith is Send with options.
+func (s *Pool) SendWith(peer member.NodeID, addr netip.AddrPort, payload, tail []byte, options Options) {
+	to := destination{peer, addr, options.Fresh, options.Small}
 	f := newFrame(payload, tail)
 	c := classOf(payload)
 	if len(tail) > 0 {
@@ -219,6 +225,11 @@ func (s *Pool) linkTo(to destination) *link {
 	if l := s.dialled[to]; l != nil {
 		return l
 	}
+	small := to
+	small.small = true
+	if l := s.dialled[small]; l != nil { // it passes wherever full segments do
+		return l
+	}
 	if s.closed || len(s.dialled) >= dialledMax && !s.evict(true) {
 		return nil
 	}
@@ -245,6 +256,7 @@ func (s *Pool) dial(l *link) {
 		s.cfg.Unreachable(l.addr, err)
 		return
 	}
+	defer l.linger()
 	err := l.read()
 	s.cfg.Drops.AddSome(drops.StreamLost, l.close())
 	if l.to.to.IsZero() {
@@ -259,6 +271,9 @@ func (s *Pool) logFailure(addr netip.AddrPort, err error) {
 func (s *Pool) connect(l *link) error {
 	ctx, cancel := context.WithTimeout(s.cfg.Context, dialTimeout)
 	defer cancel()
+	if l.to.small {
+		ctx = mss.WithSmall(ctx)
+	}
 	began := time.Now()
 	raw, err := s.cfg.Transport.Dial(ctx, l.addr)
 	if err != nil {
@@ -342,6 +357,7 @@ func (s *Pool) serve(raw net.Conn) {
 		_ = raw.Close() // this node has dialled itself, or the pool is closing
 		return
 	}
+	defer l.linger()
 	_ = l.read() // it does not matter why an accepted stream ends
 	s.cfg.Drops.AddSome(drops.StreamLost, l.close())
 }
@@ -385,7 +401,7 @@ func (s *Pool) remove(l *link) {
 	}
 	if l.raw != nil {
 		s.open--
-		_ = l.raw.Close() // its reader returns; there is no one to tell
+		l.hangUp()
 	}
 	if i := slices.Index(s.links, l); i >= 0 {
 		s.links = slices.Delete(s.links, i, i+1)

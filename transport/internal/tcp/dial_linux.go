@@ -6,6 +6,8 @@ import (
 	"net"
 	"os"
 	"syscall"
+
+	"github.com/hearsay-gossip/hearsay/internal/mss"
 )
 
 // dial connects to an address. A host where no process listens answers with a reset, and most firewalls
@@ -13,13 +15,14 @@ import (
 // crash. So a refused dial is repeated on a socket that keeps ICMP errors, and if there is one, the error
 // is EHOSTUNREACH. Linux keeps them since 5.8.
 func dial(ctx context.Context, d net.Dialer, addr string) (net.Conn, error) {
+	d.Control = withSegments(ctx, d.Control)
 	conn, err := d.DialContext(ctx, "tcp", addr)
 	if !errors.Is(err, syscall.ECONNREFUSED) {
 		return conn, err
 	}
 	var errs errorQueue
 	defer errs.close()
-	d.Control = errs.watch
+	d.Control = withSegments(ctx, errs.watch)
 	if conn, err = d.DialContext(ctx, "tcp", addr); err == nil {
 		errs.stop() // with the option, one ICMP message would end the connection
 	}
@@ -27,6 +30,22 @@ func dial(ctx context.Context, d net.Dialer, addr string) (net.Conn, error) {
 		failed.Err = os.NewSyscallError("connect: rejected by a firewall", syscall.EHOSTUNREACH)
 	}
 	return conn, err
+}
+
+type control = func(network, address string, c syscall.RawConn) error
+
+// withSegments adds small segments to the options of a socket, if ctx asks for them. next may be nil.
+func withSegments(ctx context.Context, next control) control {
+	if !mss.WantsSmall(ctx) {
+		return next
+	}
+	return func(network, address string, c syscall.RawConn) error {
+		_ = mss.Limit(mss.Small)(network, address, c) // most paths carry full segments, too
+		if next == nil {
+			return nil
+		}
+		return next(network, address, c)
+	}
 }
 
 // errorQueue reads the ICMP errors of a socket. It has a descriptor of its own, since package net closes

@@ -1,15 +1,16 @@
-package trial
+package mss
 
 import (
 	"cmp"
 	"syscall"
 )
 
-const canLimitPackets = true
+// CanLimit says whether [Limit] works on this system.
+const CanLimit = true
 
-// limitSegments returns the Control function of a dialer whose connection has a maximum segment
+// Limit returns the Control function of a dialer whose connection has a maximum segment
 // size. The size is announced in the SYN, so it holds in both directions.
-func limitSegments(size int) func(network, address string, c syscall.RawConn) error {
+func Limit(size int) func(network, address string, c syscall.RawConn) error {
 	return func(_, _ string, c syscall.RawConn) error {
 		var refused error
 		err := c.Control(func(fd uintptr) {

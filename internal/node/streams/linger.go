@@ -1,0 +1,67 @@
+package streams
+
+import (
+	"errors"
+	"os"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/reuse"
+)
+
+// The system goes on sending what was written to a closed socket, but only until something arrives for it: then it resets the
+// connection. A report of progress would do that. So a link that may get one only ends its own direction, and reads until its peer closes.
+
+const (
+	// lingeringMax bounds the links that do so at once.
+	lingeringMax = dialledMax
+	// A node that stops waits for them for stopLinger at most, and for stopSilence if no report comes.
+	stopLinger  = 5 * time.Second
+	stopSilence = 2 * progressEvery
+	// lingerCheck is how often a silent link looks whether its time is over.
+	lingerCheck = progressEvery / 4
+)
+
+// hangUp makes the reader and the writer of a link return. The caller holds the pool's lock.
+func (l *link) hangUp() {
+	half, canHalfClose := l.raw.(interface{ CloseWrite() error })
+	mayGetReport := !l.wroteSlow.IsZero() && min(time.Since(l.wroteSlow), time.Since(l.progressed)) < stallMax
+	mayLinger := canHalfClose && !l.revoked && l.pool.lingering < lingeringMax
+	if mayGetReport && mayLinger && l.raw.SetDeadline(time.Unix(1, 0)) == nil && half.CloseWrite() == nil {
+		l.lingers = true
+		l.pool.lingering++
+		return
+	}
+	_ = l.raw.Close() // there is no one to tell
+}
+
+// linger closes the socket if hangUp has left that open. The reader calls it after [link.close].
+func (l *link) linger() {
+	if !l.lingers {
+		return
+	}
+	l.drain()
+	_ = l.raw.Close() // there is no one to tell
+	l.pool.mu.Lock()
+	defer l.pool.mu.Unlock()
+	l.pool.lingering--
+}
+
+// drain discards what arrives, until the peer closes the connection or the time is over.
+func (l *link) drain() {
+	discard := make([]byte, 512)
+	heard, patience := time.Now(), stallMax
+	end := heard.Add(reuse.KeepMax)
+	for time.Since(heard) < patience && time.Now().Before(end) {
+		if l.pool.cfg.Context.Err() != nil && patience != stopSilence {
+			patience = stopSilence
+			end = time.Now().Add(stopLinger)
+		}
+		_ = l.raw.SetReadDeadline(time.Now().Add(lingerCheck)) // it has worked in hangUp
+		switch _, err := l.raw.Read(discard); {
+		case err == nil:
+			heard = time.Now()
+		case !errors.Is(err, os.ErrDeadlineExceeded):
+			return
+		}
+	}
+}
