@@ -166,14 +166,19 @@ func (l *Ledger) OnProbeFailed(now member.Time) {
 // behindMost reports whether this node may be cut off from most members, or has not caught up with them since.
 func (l *Ledger) behindMost() bool { return l.away != nil || l.count.Unmet != nil }
 
+// recount takes the census out of turn if members may just have returned.
+func (l *Ledger) recount(now member.Time) {
+	if l.changed && l.behindMost() {
+		l.reviewMembers(now)
+	}
+}
+
 // Weigh returns the time to pass to Prove or Owes for an answer about facts, to a question that was asked at asOf.
 func (l *Ledger) Weigh(now member.Time, peer member.NodeID, asOf member.Time, unsure bool) member.Time {
 	if !unsure && l.cfg.Node.OnSurePeer() {
 		l.OnMembers(now)
 	}
-	if l.changed && l.behindMost() { // the peer may just have returned
-		l.reviewMembers(now)
-	}
+	l.recount(now)
 	if unsure && !slices.Contains(l.away, peer) {
 		return none
 	}
@@ -191,9 +196,13 @@ func (l *Ledger) isCatchingUp(now member.Time, kind Kind) bool {
 // Prove notes that a peer had nothing of a kind at some time that is not here now, apart from the
 // lacks that were noted.
 func (l *Ledger) Prove(now member.Time, kind Kind, peer member.NodeID, asOf member.Time) {
-	if l.isCatchingUp(now, kind) {
-		return
+	if !l.isCatchingUp(now, kind) {
+		l.ProveBySource(now, kind, peer, asOf)
 	}
+}
+
+// ProveBySource is Prove for the member from which this node has synced. That counts although a transfer has not ended.
+func (l *Ledger) ProveBySource(now member.Time, kind Kind, peer member.NodeID, asOf member.Time) {
 	e := &l.kinds[kind]
 	e.proven = max(e.proven, asOf)
 	if kind == Metadata {
@@ -217,6 +226,9 @@ func (l *Ledger) Needs(now member.Time, kind Kind) bool {
 func (l *Ledger) Stale(now member.Time, kind Kind) bool {
 	return l.proof(kind).Proven < now.Add(-l.status.Grace)
 }
+
+// Lagging reports whether a write of a fact is overdue that two peers have.
+func (l *Ledger) Lagging() bool { return l.lagging }
 
 func (l *Ledger) neededAt(proven member.Time) member.Time {
 	if proven == none {

@@ -1,6 +1,7 @@
 package freshness
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -15,7 +16,7 @@ import (
 // Mark returns the mark for an answer to a peer, if that needs one. An empty mark says that this node may
 // lack facts that the peer lacks, too. Others name the overdue metadata in turn.
 func (l *Ledger) Mark(now member.Time, peer member.NodeID) (mark wire.Unsure, needed bool) {
-	if l.behindMost() || l.lagging {
+	if l.isUnsureFor(now, peer) || l.lagging {
 		return mark, true
 	}
 	behind := l.status.Behind
@@ -31,6 +32,14 @@ func (l *Ledger) Mark(now member.Time, peer member.NodeID) (mark wire.Unsure, ne
 		}
 	}
 	return mark, false
+}
+
+// isUnsureFor reports whether this node and a peer together may still lack what most members have. They do not if
+// the peer is one of those whose return has made this node a part of the majority again.
+func (l *Ledger) isUnsureFor(now member.Time, peer member.NodeID) bool {
+	l.recount(now)
+	completes := !l.count.Apart() && slices.Contains(l.away, peer)
+	return l.behindMost() && !completes
 }
 
 // Told takes a mark that names metadata, from an answer to a question that was asked at asOf.

@@ -337,8 +337,8 @@ func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 		var v wire.Vector
 		hasListed := len(f.missing) == 0 && len(f.pending) == 0 && v.Decode(f.target) == nil && f.facts.ShowsAll(v)
 		if hasListed && f.showsEarlier() && !f.followOwners() {
-			f.ledger.Prove(now, freshness.Metadata, f.from, f.began)
-			f.ledger.Prove(now, freshness.Facts, f.from, f.factsAsOf)
+			f.ledger.ProveBySource(now, freshness.Metadata, f.from, f.began)
+			f.ledger.ProveBySource(now, freshness.Facts, f.from, f.factsAsOf)
 			f.fetch = fetch{stage: complete, progress: f.progress}
 		}
 	}

@@ -1,0 +1,41 @@
+package sim_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/sim"
+)
+
+// After a long absence the source is a minority until the others return. With several returns, transfers overlap.
+func TestARestartedNodeIsCurrentOnceItIsReady(t *testing.T) {
+	for _, test := range []struct {
+		nodes, restarts int
+		down            time.Duration
+	}{{2, 1, 20 * time.Second}, {3, 2, 20 * time.Second}, {5, 3, 0}} {
+		lab := sim.New(t, sim.Options{Nodes: test.nodes, Seed: 1, KeepDisk: true})
+		must(t, done(lab.Node(0).Facts("").Put(t.Context(), "k", "v")))
+		lab.Advance(10 * time.Second)
+		for i := range test.restarts {
+			lab.Kill(i)
+		}
+		seed := test.nodes - 1
+		for k := range 5 {
+			must(t, done(lab.Node(seed).Facts("").Put(t.Context(), fmt.Sprint(k), strings.Repeat("v", 50_000))))
+		}
+		lab.Advance(test.down)
+		for i := range test.restarts {
+			lab.Start(i, seed)
+			lab.Advance(10 * time.Millisecond)
+			seed = 0
+		}
+		for i := range test.restarts {
+			must(t, lab.Node(i).WaitReady(t.Context()))
+			if f := lab.Node(i).Freshness(); f.Age > 0 {
+				t.Errorf("%+v: n%d is ready, and has %+v", test, i, f)
+			}
+		}
+	}
+}
