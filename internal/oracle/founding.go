@@ -34,6 +34,21 @@ func (o *Oracle) HasCluster() bool {
 	return slices.ContainsFunc(o.nodes, func(n node) bool { return n.answered != 0 })
 }
 
+// awaitsHolders reports whether some agents have lost their cluster during the initial sync, and no agent runs that has
+// finished one. Guarantee 7 then demands that they wait, so this checks the opposite of the rules for healthy members.
+func (o *Oracle) awaitsHolders(group []int) bool {
+	hasSynced := func(i int) bool { return o.nodes[i].run.past.answered }
+	hasMet := func(i int) bool { return o.nodes[i].run.past.met }
+	if slices.ContainsFunc(o.running(), hasSynced) || !slices.ContainsFunc(group, hasMet) {
+		return false
+	}
+	o.checked(NoGuess)
+	if at := slices.IndexFunc(group, o.c.Current); at >= 0 {
+		o.failf(NoGuess, group[at], "it is current, though it has lost its cluster during the initial sync")
+	}
+	return true
+}
+
 // isFirstAfterWait reports whether an agent is the only one that has ever answered, and has waited for the other new ones.
 func (o *Oracle) isFirstAfterWait(node int) bool {
 	answered := o.where(func(i int) bool { return o.nodes[i].answered != 0 })

@@ -116,7 +116,7 @@ func (o *Oracle) Tick() {
 		if w.steady || due {
 			o.stayAlive(group)
 		}
-		if due {
+		if due && !o.awaitsHolders(group) {
 			o.stayCurrent(group)
 		}
 	}
@@ -134,7 +134,9 @@ func (o *Oracle) Tick() {
 	}
 	for _, group := range o.groups(running, Usable) {
 		o.flow(group)
-		o.offer(group, o.bounds.Notice)
+		if !o.awaitsHolders(group) {
+			o.offer(group, o.bounds.Notice)
+		}
 	}
 }
 
@@ -192,7 +194,7 @@ func (o *Oracle) awaitWhole(running []int) {
 		o.becomeWhole(running)
 	case w.met > 0 && now-w.met >= o.bounds.Notice:
 		o.becomeWhole(running)
-		if 2*len(running) > w.members { // otherwise they have only just become a majority, if at all
+		if 2*len(running) > w.members && !o.awaitsHolders(running) { // otherwise they have only just become a majority, if at all
 			o.stayCurrent(running)
 		}
 	}

@@ -61,7 +61,7 @@ func (d *drawing) lostDeleter() Duration {
 func (d *drawing) lostSources() Duration {
 	all := d.rest(nil)
 	sources := all[:min(1+d.below(2), len(all))]
-	at, down := d.between(20*time.Second, 40*time.Second), d.between(50*time.Second, 90*time.Second)
+	at, down := d.between(20*time.Second, 40*time.Second), d.between(50*time.Second, 5*time.Minute)
 	for k := range 10 + d.below(10) {
 		d.s.Workload = append(d.s.Workload, Write{At: at / 2, Node: 1, Do: share, Key: key2(k), Len: 20_000})
 	}
