@@ -135,10 +135,10 @@ func (e *electorate) alive(id member.NodeID, epoch member.Epoch) bool {
 // start implements [facts.Config.Start]. Unlike its leases, the order of a member's writes holds until the verdict.
 func (e *electorate) start(id member.NodeID, epoch member.Epoch) (uint64, bool) {
 	v, known := e.swim.Lookup(id)
-	if !known || v.Claim.State.Gone() || v.Claim.Epoch != epoch {
+	if !known || v.Claim.Epoch != epoch {
 		return 0, false
 	}
-	return wire.Start(v.Record.Anchor(), epoch), true
+	return wire.Start(v.Record.Anchor(), epoch), !v.Claim.State.Gone()
 }
 
 // detector is the failure detector as opinions see it.

@@ -240,7 +240,11 @@ func (m *Machine) onEntries(now Time, from Peer, e *wire.Entries, with wire.Trai
 
 // onVector hands a vector to the part that has asked for it, and otherwise to the shared facts.
 func (m *Machine) onVector(now Time, from Peer, v *wire.Vector, in *wire.Received) {
-	if m.fetch.OnVector(from, v, in.Body) || m.evidence.OnVector(now, from, v, in.Body, in.Trailers) {
+	if m.fetch.OnVector(from, v, in.Body) {
+		return
+	}
+	if m.evidence.OnVector(now, from, v, in.Body, in.Trailers) {
+		m.facts.NoteVector(now, from, v)
 		return
 	}
 	m.facts.OnVector(now, from, v)

@@ -82,6 +82,8 @@ func (m *Machine) startMachines(now Time) {
 		Broadcast: func(now Time, e *facts.Entry) bool { return m.writes.AddShared(now, e) },
 		Withheld:  func() (uint64, bool) { return m.writes.Withheld() },
 		Arriving:  func(now Time) bool { return m.writes.Arriving(now) },
+		Lagging:   func() bool { return m.ledger.Lagging() },
+		Peers:     m.roster.Live,
 	})
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
 }

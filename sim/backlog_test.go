@@ -102,13 +102,13 @@ func TestABacklogOnALongNarrowLinkDelaysNoOtherWriter(t *testing.T) {
 	}
 }
 
-func TestSmallWritesOvertakeALongBacklog(t *testing.T) {
+func TestUrgentWritesOvertakeALongBacklog(t *testing.T) {
 	c, all := behindOneLink(t, 1)
 	began, last := c.Now(), putMany(t, c, 5, 1000, 1000)
 	within := 4 * time.Second // members let the first one wait for the backlog
 	for i := range 8 {
 		c.Run(time.Second / 2)
-		key := fmt.Sprint("k", i)
+		key := fmt.Sprint("hearsay/nodes/", i) // the check of an external service
 		if took, lacking := confirmed(t, c, 5, key, "1"); took > time.Second || len(lacking) != 5 {
 			t.Fatalf("write %d is answered after %v, and warns of %v", i, took, lacking)
 		}
@@ -124,6 +124,17 @@ func TestSmallWritesOvertakeALongBacklog(t *testing.T) {
 	until(t, c, began+32*time.Second-c.Now(), "the backlog has arrived", showKey(c, all, last))
 	c.Run(3 * time.Second)
 	requireCurrent(t, c, all)
+}
+
+func TestAPlainWriteBehindALongBacklogAgesNobody(t *testing.T) {
+	c, all := behindOneLink(t, 1)
+	putMany(t, c, 5, 500, 1000)
+	c.Run(time.Second / 2)
+	putAndConfirm(c, 5, "k", "1")
+	until(t, c, 20*time.Second, "all show it", func() bool {
+		requireCurrent(t, c, all)
+		return showKey(c, all, "k")()
+	})
 }
 
 func TestARevocationOvertakesABacklog(t *testing.T) {

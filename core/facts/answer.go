@@ -87,6 +87,19 @@ type part struct {
 	// brought are the entries that were added together with a record of the same key. Each is added
 	// only once.
 	brought map[*Entry]bool
+	ahead   uint64 // the last of them that this node has written in its present epoch, if the range is of that
+}
+
+// wholeMax is the size up to which a range grows so that it leaves no gap. A frame has room for one more value.
+const wholeMax = 384 << 10
+
+// isFull reports whether the range should end after a write. If a later one was brought, the peer would be stale
+// until the next range, which takes long if this writer is slow.
+func (p *part) isFull(seq uint64) bool {
+	if seq < p.ahead {
+		return len(p.items) >= wholeMax
+	}
+	return len(p.items) >= wire.FrameTarget
 }
 
 // fill adds as many missing writes as fit into one range, and returns the others.
@@ -100,7 +113,7 @@ func (p *part) fill(missing runs) runs {
 				break
 			}
 			p.add(e)
-			if len(p.items) >= wire.FrameTarget && e.seq < r.To {
+			if p.isFull(e.seq) && e.seq < r.To {
 				p.claim(wire.Run{After: r.After, To: e.seq})
 				missing[i].After = e.seq
 				return missing[i:]
@@ -138,6 +151,9 @@ func (p *part) add(e *Entry) {
 		}
 		p.brought[holds] = true
 		p.write(holds)
+		if holds.origin == p.o && p.o == p.keys.own.origin {
+			p.ahead = max(p.ahead, holds.seq)
+		}
 	}
 }
 

@@ -72,6 +72,14 @@ func (c *context) has(d wire.Dot) bool {
 	return past != nil && past.known.has(uint64(d.Epoch))
 }
 
+// unknown returns those of some writes of an origin that are not known.
+func (c *context) unknown(ref wire.Ref, writes runs) runs {
+	if o := c.byRef[ref]; o != nil {
+		return writes.without(nil, o.known)
+	}
+	return writes
+}
+
 // learn adds writes to those that are known. It returns false, and adds nothing, if there would be
 // more gaps than a vector can describe.
 func (c *context) learn(o *origin, r wire.Run) bool {

@@ -43,6 +43,7 @@
 //	past.go       epochs that their writer has closed
 //	fate.go       which writes are dead
 //
+//	search.go     asks all members for writes whose writer is gone
 //	order.go      keeps the writes of each origin in their order
 //	merge.go      applies the writes of others
 //	readers.go    shows readers the former values while this node catches up

@@ -198,7 +198,7 @@ func TestAWriteOlderThanWhatWasForgottenDoesNotComeBackAsARumor(t *testing.T) {
 	}
 	fresh := r.nodes[0].entry("k", "fresh", r.now)
 	r.nodes[2].onWrite(r.now, &fresh)
-	r.nodes[2].Tick(r.now.Add(earlyMax)) // the writes before it do not come
+	r.nodes[2].Tick(r.now.Add(stallMax)) // the writes before it do not come
 	if r.nodes[2].count() != 1 {
 		t.Error("a write that is later than the deletion was refused")
 	}

@@ -66,6 +66,8 @@ func TestAGapCountsUntilItIsFilledOrLost(t *testing.T) {
 	r.deliver(rumors[2])
 	expect("b is missing", "a", false)
 	wait()
+	expect("b may be slow", "a", false)
+	wait()
 	expect("c has waited", "ac", true)
 	r.deliver(rumors[3])
 	wait()
@@ -78,6 +80,46 @@ func TestAGapCountsUntilItIsFilledOrLost(t *testing.T) {
 	expect("the writer is back", "acd", true)
 	r.deliver(rumors[1])
 	expect("b has come", "abcd", false)
+}
+
+func TestOnlyPlainValuesWaitForASlowWriter(t *testing.T) {
+	for name, test := range map[string]struct {
+		Change
+		lagging, shown bool
+	}{
+		"plain":         {Change: Change{Key: "k"}},
+		"slow reader":   {Change: Change{Key: "k"}, lagging: true, shown: true},
+		"TTL":           {Change: Change{Key: "k", TTL: time.Hour}, shown: true},
+		"lease":         {Change: Change{Key: "k", Lease: true}, shown: true},
+		"ACL record":    {Change: Change{Key: InternalPrefix + "k"}, shown: true},
+		"external node": {Change: Change{Key: externalPrefix + "k"}, shown: true},
+	} {
+		r := newRig(2)
+		writer, n := r.nodes[0], r.nodes[1]
+		n.cfg.Lagging = func() bool { return test.lagging }
+		r.deliver(rumorsOf(r, "missing", "early")[1])
+		writer.put(r.now, test.Change)
+		e := writer.Lookup(test.Key)
+		r.deliver(parcel{0, 1, e.AppendWrite(nil)})
+		n.Tick(r.now.Add(earlyMax))
+		if n.Has(e.Dot()) != test.shown || n.Disordered() != test.shown {
+			t.Errorf("%s: shown: %t; disordered: %t", name, n.Has(e.Dot()), n.Disordered())
+		}
+	}
+}
+
+func TestAValueWaitsWhileEarlierOnesArrive(t *testing.T) {
+	r := newRig(2)
+	n, rumors := r.nodes[1], rumorsOf(r, "a", "b", "c", "d")
+	r.deliver(rumors[3])
+	for i, want := range []string{"a", "ab", "abcd"} {
+		r.now = r.now.Add(stallMax - time.Second)
+		n.Tick(r.now)
+		r.deliver(rumors[i])
+		if n.shownKeys() != want || n.Disordered() {
+			t.Fatalf("it shows %q, want %q; disordered: %t", n.shownKeys(), want, n.Disordered())
+		}
+	}
 }
 
 // A node that writes while it catches up shows what has arrived so far.

@@ -35,9 +35,11 @@ type origin struct {
 	// met: since this node started, it has seen the writer alive in this epoch. Otherwise this node may
 	// have restarted during a partition, and not have met the writer yet.
 	met bool
+	// start is the number after which the writer counts; 0 unless this node has seen its record of this epoch.
+	start uint64
 	// begun: the writer has shown that the first known write is its first one; see [order.onAgreement].
 	begun bool
-	// lost is when a gap stops counting, unless the missing write is expected; 0 unless the origin is in [order.open].
+	// lost is when a gap is left to the search, unless the missing write is expected; 0 unless the origin is in [order.open].
 	lost member.Time
 	// missed is when a round first found that the writer of leases is no member; 0: it is one.
 	missed member.Time

@@ -75,6 +75,13 @@ func (s *Store) Receive(now member.Time, from effect.Peer, t wire.Type, body []b
 
 // OnVector is [Store.Receive] for a vector that the caller has decoded.
 func (s *Store) OnVector(now member.Time, from effect.Peer, v *wire.Vector) {
+	if s.search.isAnswer(v) {
+		s.NoteVector(now, from, v)
+		return
+	}
+	if !v.Want && s.search.running() {
+		s.search.onVector(now, from.ID, *v)
+	}
 	if v.Want || !s.audit.silences(now) {
 		s.exchange.onVector(now, from, v)
 	}

@@ -49,9 +49,13 @@ type Config struct {
 	// Alive reports whether a member is alive in an epoch; if not, its leases are void. If it is
 	// nil, only the leases of this node hold.
 	Alive func(member.NodeID, member.Epoch) bool
-	// Start returns the number after which a member numbers its writes in an epoch; false unless it is alive in
+	// Start returns the number after which a member numbers its writes in an epoch, or 0 if that is not known, and whether it is alive in
 	// that epoch. If it is nil, all are alive and begin with 1.
 	Start func(member.NodeID, member.Epoch) (uint64, bool)
+	// Peers returns the other members that are not gone. If it is nil, there are none.
+	Peers func() []effect.Contact
+	// Lagging reports whether a write is overdue here that several members have. Nil: none ever is.
+	Lagging func() bool
 	// Flows reports whether a peer is known to take part in flow control. If it is nil, none is.
 	Flows func(member.NodeID) bool
 	// Arriving reports whether a burst of broadcasts, which may hold writes, is arriving. It may be nil.
@@ -84,6 +88,7 @@ type Store struct {
 	own     own
 	keys    keys
 	context context
+	search  search
 	order   order
 	merger  merger
 
@@ -96,6 +101,7 @@ type Store struct {
 	round    round
 
 	liveMembers uint32 // as last saved; see Store.contextHead
+	countedAt   Time   // of liveMembers
 	damage      error  // see Store.Damage
 }
 
@@ -119,6 +125,12 @@ func New(now member.Time, cfg Config) *Store {
 	if cfg.Start == nil {
 		cfg.Start = func(member.NodeID, member.Epoch) (uint64, bool) { return 0, true }
 	}
+	if cfg.Peers == nil {
+		cfg.Peers = func() []effect.Contact { return nil }
+	}
+	if cfg.Lagging == nil {
+		cfg.Lagging = func() bool { return false }
+	}
 	if cfg.Rest == nil {
 		cfg.Rest = func(member.Time) time.Duration { return 0 }
 	}
@@ -139,6 +151,7 @@ func New(now member.Time, cfg Config) *Store {
 	if cfg.State != nil {
 		s.restore(now, cfg.State)
 		s.audit.divergence.expect(now) // it may have stopped before an audit
+		s.order.onRestore(now)
 	}
 	s.loading.empty = s.context.hash == 0
 	s.SetEpoch(now, cfg.Epoch)
@@ -154,7 +167,8 @@ func (s *Store) connect(now member.Time) {
 		cfg: cfg, drops: drops, keys: &s.keys, byRef: make(map[wire.Ref]*origin),
 		process: uint32(uint64(cfg.Wall+int64(now)) * 0x9e3779b97f4a7c15 >> 32), // no two starts in one nanosecond
 	}
-	s.order = order{cfg: cfg, context: &s.context}
+	s.search = search{cfg: cfg, context: &s.context}
+	s.order = order{cfg: cfg, clock: &s.clock, context: &s.context, search: &s.search}
 	s.merger = merger{cfg: cfg, drops: drops, clock: &s.clock, own: &s.own, keys: &s.keys, context: &s.context, order: &s.order}
 	s.readers = readers{keys: &s.keys, order: &s.order}
 	s.loading = loading{context: &s.context, readers: &s.readers}
@@ -338,10 +352,7 @@ func (s *Store) KnowsAll(v wire.Vector) bool {
 func (s *Store) Gaps(v wire.Vector) iter.Seq2[wire.Ref, wire.Run] {
 	return func(yield func(wire.Ref, wire.Run) bool) {
 		for e := (wire.VectorEntry{}); v.Next(&e); {
-			lacked := runsOf(&e)
-			if o := s.context.byRef[e.Ref]; o != nil {
-				lacked = lacked.without(nil, o.known)
-			}
+			lacked := s.context.unknown(e.Ref, runsOf(&e))
 			if len(lacked) > 0 && !yield(e.Ref, lacked[0]) {
 				return
 			}

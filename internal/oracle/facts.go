@@ -245,7 +245,7 @@ func (o *Oracle) inOrder(r *run) {
 		case w == w.by.writes[0] || w.by == r:
 		case gap == nil:
 			o.checked(Order)
-		case o.except(WriterGone, o.isGone(w.by, r.node)):
+		case o.except(WriterGone, o.isGone(w.by, r.node) && !o.reachesHolder(r.node, gap)):
 		case o.except(WriterRewound, o.nodes[w.by.node].rewound):
 		default:
 			o.failf(Order, r.node, "it is current, and shows %v without an earlier one of that writer, %v", w, gap)
@@ -257,6 +257,13 @@ func (o *Oracle) inOrder(r *run) {
 func (o *Oracle) isGone(writer *run, reader int) bool {
 	cutOff := !o.world.whole && !o.listsLive(reader, writer.node)
 	return cutOff || o.nodes[writer.node].run != writer
+}
+
+// reachesHolder reports whether a node has had the time to hear from a member that shows a write.
+func (o *Oracle) reachesHolder(node int, w *Write) bool {
+	due := o.world.timed() && o.c.Now()-max(o.world.since, o.world.regrouped) >= o.bounds.Notice
+	heard := slices.DeleteFunc(o.running(), func(i int) bool { return o.c.Link(node, i) < Audible || o.c.Lists(node, i) != Alive })
+	return due && o.holders(heard, w) > 0
 }
 
 // stay checks that nodes which show the same have each write of which they must hold a copy: one of them has

@@ -227,7 +227,7 @@ func (o *Oracle) healthy(group []int) bool {
 }
 
 // arrivesInPart reports whether the writes of a node outside a group have spread only in part: some of the group
-// lack one or have only just got it, and a member other than the writer has that or a later one. What members behind a
+// lack one or have only just got it, and a member other than the writer has that or a later one that does not wait. What members behind a
 // partition have does not count.
 func (o *Oracle) arrivesInPart(group []int) bool {
 	heard := slices.DeleteFunc(o.running(), func(i int) bool { return o.severed(i, group) })
@@ -244,12 +244,23 @@ func (o *Oracle) arrivesInPart(group []int) bool {
 			justGot := seen && o.c.Now()-since < o.bounds.Notice/4
 			lacks = lacks || !o.hasReached(r, w) || justGot
 		}
-		gaps[w.by] = gaps[w.by] || lacks
-		if has && gaps[w.by] && o.nodes[w.by.node].run == w.by {
+		canCome := o.nodes[w.by.node].run == w.by || slices.ContainsFunc(heard, func(i int) bool {
+			return !slices.Contains(group, i) && o.nodes[i].run.knows(w)
+		})
+		gaps[w.by] = gaps[w.by] || (lacks && canCome)
+		if has && gaps[w.by] && o.mayOvertake(w) {
 			return true
 		}
 	}
 	return false
+}
+
+// stallMax is how long a plain value waits for earlier writes at least.
+const stallMax = 2 * time.Minute
+
+// mayOvertake reports whether members may show a write before the earlier ones of a slow writer.
+func (o *Oracle) mayOvertake(w *Write) bool {
+	return w.Deletes || w.Lease || w.TTL > 0 || len(w.replaces) > 0 || o.c.Now()-w.at >= stallMax
 }
 
 // partMayBeReplaced is [Oracle.arrivesInPart] for a part that no reader can see: some of a group lack a write of a node

@@ -147,7 +147,7 @@ const earlierMax = 4
 
 // showsEarlier reports whether the writes of live members are here that earlier sources have named. A transfer leaves
 // out a write that was replaced. If it breaks off before the one that replaced it, and the next source lacks that, readers
-// would see the later writes of that writer without either. Writes of other writers may be gone with the source.
+// would see the later writes of that writer without either. Writes of other writers may be gone with the source; see seekEarlier.
 func (f *Fetcher) showsEarlier() bool {
 	if len(f.earlier) == 0 {
 		return true
@@ -168,6 +168,15 @@ func (f *Fetcher) showsEarlier() bool {
 		}
 	}
 	return true
+}
+
+// seekEarlier has the store look at all members for the remaining writes that earlier sources have named.
+func (f *Fetcher) seekEarlier(now member.Time) {
+	for _, target := range f.earlier {
+		var v wire.Vector
+		_ = v.Decode(target) // it was decoded when it arrived
+		f.facts.Seek(now, v)
+	}
 }
 
 // Start ends a step. It begins a fetch that is wanted, as soon as no transfer of members is arriving.
@@ -339,6 +348,7 @@ func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 		if hasListed && f.showsEarlier() && !f.followOwners() {
 			f.ledger.ProveBySource(now, freshness.Metadata, f.from, f.began)
 			f.ledger.ProveBySource(now, freshness.Facts, f.from, f.factsAsOf)
+			f.seekEarlier(now)
 			f.fetch = fetch{stage: complete, progress: f.progress}
 		}
 	}
