@@ -228,3 +228,14 @@ func FuzzSalvage(f *testing.F) {
 		}
 	})
 }
+
+func TestAMemberThatGoesIsNoChangeToSave(t *testing.T) {
+	r := newRig(3)
+	n := r.nodes[0]
+	n.put(r.now, Change{Key: "k"})
+	n.Changes()
+	r.nodes = r.nodes[:2]
+	for record := range n.Changes() {
+		t.Errorf("it saves %x", record)
+	}
+}

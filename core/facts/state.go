@@ -32,10 +32,12 @@ func (s *Store) State() State {
 }
 
 // contextHead returns the beginning of a context record: its letter, the time of the hybrid clock,
-// and the number of live members. Only release 0.4 reads that, after a downgrade.
+// and the number of live members. Only release 0.4 reads that, after a downgrade. They are counted only when the
+// clock has moved, so that a member that comes or goes is no change to save.
 func (s *Store) contextHead() []byte {
 	b := binary.BigEndian.AppendUint64([]byte{recordContext}, uint64(s.clock.last))
-	if s.cfg.Members != nil {
+	if s.cfg.Members != nil && s.countedAt != s.clock.last {
+		s.countedAt = s.clock.last
 		_, _, present := s.cfg.Members.Set()
 		s.liveMembers = uint32(len(present))
 	}
@@ -115,6 +117,7 @@ func (s *Store) restorePart(now member.Time, t wire.Type, body []byte) (err erro
 	case recordContext:
 		var last Time
 		last, s.liveMembers = parseContextHead(body)
+		s.countedAt = last
 		s.clock.hear(now, last)
 	case wire.TypeFactWrite:
 		var m wire.FactWrite
