@@ -2,11 +2,14 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"net"
+	"os"
+	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
-	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -40,8 +43,28 @@ const ownerLookup = 8 * time.Second
 func isUninstalled(ctx context.Context, owner, own string) bool {
 	ctx, cancel := context.WithTimeout(ctx, ownerLookup)
 	defer cancel()
-	dns := resolve.System{Resolver: net.DefaultResolver}
-	return resolve.InPod(dns) && resolve.IsServiceGone(ctx, dns, owner, own)
+	inPod := os.Getenv("KUBERNETES_SERVICE_HOST") != ""
+	return inPod && isServiceGone(ctx, net.DefaultResolver, owner, own)
+}
+
+// isServiceGone reports whether the DNS of Kubernetes says that a Service does not exist. Names have the form
+// "SERVICE.NAMESPACE". own is one that exists: its answer shows that DNS works, and has the cluster's domain.
+// The questions are for SRV records, since clients keep the addresses of a deleted Service in the caches.
+func isServiceGone(ctx context.Context, r hearsay.Resolver, name, own string) bool {
+	if strings.Count(name, ".") != 1 {
+		return false
+	}
+	_, records, err := r.LookupSRV(ctx, "", "", own)
+	if err != nil || len(records) == 0 {
+		return false
+	}
+	domain, isService := strings.CutPrefix(records[0].Target, own+".svc.")
+	if !isService {
+		return false
+	}
+	_, _, err = r.LookupSRV(ctx, "", "", name+".svc."+domain)
+	answer, isDNS := errors.AsType[*net.DNSError](err)
+	return isDNS && answer.IsNotFound
 }
 
 // findData is claimData for a program that only reads.
