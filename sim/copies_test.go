@@ -212,13 +212,15 @@ func TestAMemberThatIsReachedOnlyThroughOthersConfirmsItsDisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			lab, _ := labWithCopies(t, 5, true)
 			block(lab)
+			within := time.Second // the first write finds the fault
 			for _, pause := range []time.Duration{0, time.Second, time.Minute, 0, 0} {
 				lab.Advance(pause)
 				began := lab.Now()
 				requireDisks(t, lab, 0, 5)
-				if took := lab.Now() - began; took > 5*time.Second {
+				if took := lab.Now() - began; took > within {
 					t.Errorf("a write at %v took %v", began, took)
 				}
+				within = 100 * time.Millisecond
 			}
 		})
 	}

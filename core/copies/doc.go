@@ -59,6 +59,8 @@ type Writes interface {
 	OnShown(now member.Time, id member.NodeID, seq uint64)
 	// ShownAfter returns up to which number readers here see all writes of a member that follow one; 0 if they see none.
 	ShownAfter(id member.NodeID, epoch member.Epoch, after uint64) uint64
+	// Compare begins to sync the writes with a peer.
+	Compare(now member.Time, with effect.Peer)
 }
 
 // route returns the first receiver of a message for a member, and its hop. A zero helper stands for the direct way.

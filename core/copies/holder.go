@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -69,6 +71,17 @@ func (h *Holder) OnSave(now member.Time, from member.NodeID, m *wire.Save) {
 		h.answer(asked, wire.SaveFailed)
 	case !slices.ContainsFunc(h.promises, asked.within):
 		h.note(request{from, m.Epoch, m.Writes.After, asked.seq, asked.seq, now.Add(requestLife), helper})
+		if !helper.IsZero() && h.cfg.Writes.ShownAfter(from, m.Epoch, m.Writes.After) < asked.seq {
+			h.fetch(now, helper)
+		}
+	}
+}
+
+// fetch asks a helper for the writes that are missing here. Their broadcast may have taken the path that does not work.
+func (h *Holder) fetch(now member.Time, helper member.NodeID) {
+	addr, known := h.cfg.Members.Addr(helper)
+	if known && h.cfg.Congestion.Spend(now, congestion.Retry) {
+		h.cfg.Writes.Compare(now, effect.Peer{ID: helper, Addr: addr})
 	}
 }
 

@@ -78,7 +78,7 @@ type holding struct {
 	// While it is, it is late at due, and has been late so many times.
 	due  member.Time
 	late int
-	// turn chooses the helper while no lane works to it. It moves on with each repeat.
+	// turn chooses the helper. It moves on with each repeat.
 	turn int
 }
 
@@ -274,22 +274,30 @@ func (w *Writer) repeat(now member.Time, id member.NodeID, h holding) {
 	if w.cfg.Congestion.Spend(now, congestion.Retry) {
 		w.request(id, h.asked)
 	}
+	if h.late >= doubtAfter && !w.cfg.Cut(id) && w.cfg.Congestion.Spend(now, congestion.Retry) { // the test of the path takes longer
+		w.requestThrough(w.helperFor(id), id, h.asked)
+	}
 }
 
 func (w *Writer) request(id member.NodeID, seq uint64) {
+	var helper member.NodeID
+	if w.cfg.Cut(id) {
+		helper = w.helperFor(id)
+	}
+	w.requestThrough(helper, id, seq)
+}
+
+func (w *Writer) requestThrough(helper, id member.NodeID, seq uint64) {
 	epoch, own := w.cfg.Writes.Own()
-	to, hop := route(id, w.helperFor(id))
+	to, hop := route(id, helper)
 	w.cfg.send(to, &wire.Save{Epoch: epoch, Writes: wire.Run{After: own.After, To: seq}, Hop: hop})
 }
 
-// helperFor returns the member through which to ask another; zero if a lane works to that, or nobody can help.
+// helperFor returns the member through which to ask another; zero if nobody can help.
 func (w *Writer) helperFor(id member.NodeID) member.NodeID {
-	if !w.cfg.Cut(id) {
-		return member.NodeID{}
-	}
 	var helpers []member.NodeID
 	for other, state := range w.cfg.Members.Others() {
-		if state == member.Alive && !w.cfg.Cut(other) && w.cfg.Members.Supports(other, wire.FeatureSave) {
+		if state == member.Alive && other != id && !w.cfg.Cut(other) && w.cfg.Members.Supports(other, wire.FeatureSave) {
 			helpers = append(helpers, other)
 		}
 	}
