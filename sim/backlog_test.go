@@ -9,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -87,6 +88,12 @@ func TestABurstOnAWideLinkDoesNotWaitForTheWindow(t *testing.T) {
 		c.Run(time.Minute)
 		until(t, c, test.within, fmt.Sprint("the burst has arrived: ", test), showKey(c, span(0, 8), putMany(t, c, 0, 200, 1000)))
 	}
+}
+
+func TestABurstFindsALongerRouteWithinAFewRoundTrips(t *testing.T) {
+	c := formed(t, 8, 1)
+	c.SetNetwork(Network{Latency: 40 * time.Millisecond})
+	until(t, c, time.Second, "the burst has arrived", showKey(c, span(0, 8), putMany(t, c, 0, 200, 1000)))
 }
 
 func TestABacklogOnALongNarrowLinkDelaysNoOtherWriter(t *testing.T) {
@@ -207,4 +214,26 @@ func TestTheLastSurvivorHasNoBacklog(t *testing.T) {
 	if took, _ := confirmed(t, c, 0, "k", "1"); took > 0 {
 		t.Errorf("a write takes %v", took)
 	}
+}
+
+func TestFewWritesGetAWarningUnderHeavyLoss(t *testing.T) {
+testsize.Large(t)
+const seeds, writes = 16, 150
+warned := 0
+for seed := range uint64(seeds) {
+c := newCluster(t, Options{Nodes: 6, Seed: seed, Network: Network{Latency: 20 * time.Millisecond, Jitter: 5 * time.Millisecond}})
+c.StartAll(0)
+c.Run(20 * time.Second)
+c.LossOn(span(0, 6), span(0, 6), 0.3)
+for i := range writes {
+wait := new(core.Confirm)
+wait.Then = func() { warned += min(len(wait.Lacking), 1) }
+c.Step(i%3, &core.Write{Change: facts.Change{Key: fmt.Sprint("b", i), Value: "v"}})
+c.Step(i%3, wait)
+c.Run(400 * time.Millisecond)
+}
+}
+if warned > 102 { // as many as in 0.6
+t.Errorf("%d of %d writes got a warning", warned, seeds*writes)
+}
 }

@@ -18,6 +18,7 @@ type headroom struct {
 	trip     time.Duration // the round trip that was expected of the train
 	shortest time.Duration // the shortest one that was known; less than trip if the route seems to have grown
 	jitter   time.Duration
+	atRest   bool         // no writes were under way before the train
 	tested   bool         // the present backlog has had its train
 	hold     effect.Timer // runs until the train is answered. Batches wait meanwhile, since their size depends on it.
 
@@ -64,7 +65,7 @@ func (h *headroom) wantsTrain(now member.Time, shortest time.Duration) bool {
 // beginTrain forgets the last train. onSent must follow. The recent round trip counts in place of the shortest one if it is
 // steady, and was measured at rest.
 func (h *headroom) beginTrain(now member.Time, shortest time.Duration, recent *congestion.RoundTrip, atRest bool) {
-	*h = headroom{trip: shortest, shortest: shortest, jitter: recent.Deviation, tested: true}
+	*h = headroom{trip: shortest, shortest: shortest, jitter: recent.Deviation, tested: true, atRest: atRest}
 	if atRest && recent.Deviation < recent.Mean/16 {
 		h.trip = max(shortest, recent.Mean)
 	}
@@ -95,25 +96,28 @@ func (h *headroom) onSent(now member.Time, broadcast uint64) {
 	h.test, h.sent = broadcast, now
 }
 
-// onReceipt takes the first answer to a train or a probe.
-func (h *headroom) onReceipt(now member.Time, e *effect.Event) {
+// onReceipt takes the first answer to a train or a probe. It reports a train that was sent at rest and has not opened the window.
+func (h *headroom) onReceipt(now member.Time, e *effect.Event) (took time.Duration, unexplained bool) {
 	if e.Seq == h.test && (e.Count > 1 || e.Done) {
 		h.hold.Stop()
 	}
 	if e.Seq != h.test || e.Count < 2 {
-		return
+		return 0, false
 	}
 	h.test = 0
-	late := now.Sub(h.sent) - h.trip
+	took = now.Sub(h.sent)
+	late := took - h.trip
 	switch {
 	case h.bytes == 0:
 		h.onTrain(late)
+		unexplained = h.bytes == 0 && h.atRest
 	case late <= h.trip/4+noiseMax:
 		h.bytes = min(growthMax*h.bytes, writesBytes)
 		h.valid.Start(now, windowValid)
 	case late > h.trip+targetQueue/2:
 		h.bytes = 0
 	}
+	return took, unexplained
 }
 
 func (h *headroom) onTrain(late time.Duration) {

@@ -38,6 +38,12 @@ func (m *minTrip) doubt(now member.Time, wall int64) {
 	m.drain.Hasten(now.Add(drainEvery - time.Duration(wall)%drainEvery))
 }
 
+// onLateTrain begins a drain at once, with the train as its first probe: either the link is narrow, or the route has grown.
+func (m *minTrip) onLateTrain(now member.Time, took time.Duration) {
+	m.drain.Hasten(now)
+	m.onProbe(took)
+}
+
 // isPrompt reports whether a probe has passed no queue.
 func (m *minTrip) isPrompt(took time.Duration) bool { return took <= m.value+m.value/4+probeSlack }
 

@@ -75,7 +75,9 @@ func (s *shared) onReceipt(now member.Time, e *effect.Event) {
 		s.stall.progress = now
 		s.stall.prompt = 0
 	}
-	s.window.headroom.onReceipt(now, e)
+	if took, unexplained := s.window.headroom.onReceipt(now, e); unexplained && !s.foreign.Running(now) {
+		s.window.trip.onLateTrain(now, took)
+	}
 	s.stall.onReceipt(now, e, &s.window.trip)
 	s.blocked = false
 }
