@@ -80,6 +80,7 @@ func (m *Machine) startMachines(now Time) {
 		Delayed: m.reached(congestion.Delayed), Recovering: m.reached(congestion.Recovery), Rest: m.control.Rest,
 		Flows:     func(id member.NodeID) bool { return m.swim.Supports(id, wire.FeatureFlow) },
 		Broadcast: func(now Time, e *facts.Entry) bool { return m.writes.AddShared(now, e) },
+		LinkFull:  m.control.LinkFull,
 		Withheld:  func() (uint64, bool) { return m.writes.Withheld() },
 		Arriving:  func(now Time) bool { return m.writes.Arriving(now) },
 		Lagging:   func() bool { return m.ledger.Lagging() },

@@ -55,8 +55,15 @@ func TestTheLargestValuePassesANarrowLink(t *testing.T) {
 					}
 					took, copies := float64(lab.Now()-began)/float64(least), float64(lab.Stats().FrameBytes-before)/size
 					t.Logf("%.2f times the least time, %.2f copies", took, copies)
-					if most := float64(nodes + 1); took > most { // at worst, the node asks each member once
-						t.Errorf("want at most %v times the least time", most)
+					most := 2.1 // one broadcast or sync, and one more sync
+					switch {
+					case way == "send" || nodes == 2:
+						most = 1.3
+					case way == "write" && kbit == 32:
+						most = 3.1
+					}
+					if copies > most || took > 1.25*most {
+						t.Errorf("want at most %v copies, and their time", most)
 					}
 				})
 			}

@@ -190,6 +190,10 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 		tr.links.setDue(lane, p, rest)
 		return
 	}
+	if which == wire.LaneBulk && !gone && now < l.movesUntil && lane.latest <= p.first {
+		tr.links.setDue(lane, p, l.movesUntil)
+		return
+	}
 	if hopeless || gone {
 		tr.stats.GivenUp++
 		tr.receipts.close(now, lane, p)

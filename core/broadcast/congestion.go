@@ -121,3 +121,10 @@ func (m *Machine) Backlogged(now member.Time) bool {
 	several := b.split || len(m.intake.partials) > 0
 	return several && now.Sub(b.last) < bulkTimeoutMin && now.Sub(b.burst) < burstMax
 }
+
+// OnProgress notes that the stream to a peer is slow, but works.
+func (m *Machine) OnProgress(now member.Time, id member.NodeID) {
+	if l := m.links.byID[id]; l != nil {
+		l.movesUntil = now.Add(congestion.ProgressLasts)
+	}
+}

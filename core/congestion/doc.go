@@ -26,6 +26,7 @@
 //   - drain.go: the test that ends a wrong verdict.
 //   - burst.go, wait.go and backlog.go: three queues that make no datagram late, or not yet. They are a short
 //     one before the link, the one before this node's CPU, and the buffers of streams.
+//   - frames.go: whether a slow frame fills the link of this node, or that of its peer.
 //   - pause.go and silence.go: this node was not running, or nothing is answered, and a scout has to find out why.
 //   - slow.go: the [Pace] of a peer that keeps this node waiting while the others do not.
 //   - roundtrip.go and backoff.go: two formulas, which other packages use too.

@@ -45,7 +45,7 @@ func (x *exchange) askBeside(now member.Time, peer effect.Peer) {
 	source, _, _ := x.incoming.Source(now)
 	free := slices.IndexFunc(b.slots[:], func(s besideSlot) bool { return !s.rest.Running(now) || s.peer == source })
 	rests := slices.ContainsFunc(b.slots[:], func(s besideSlot) bool { return s.peer == peer.ID && s.rest.Running(now) })
-	if source == peer.ID || b.pause.Running(now) || free < 0 || rests {
+	if source == peer.ID || b.pause.Running(now) || free < 0 || rests || x.isLinkFull(now) {
 		return
 	}
 	b.slots[free] = besideSlot{peer: peer.ID, state: besideAsked}
@@ -71,4 +71,12 @@ func (b *beside) onFlow(now member.Time, from member.NodeID, f *wire.Flow) {
 		s.state = besideIdle
 		s.rest.Start(now, besideRest*now.Sub(s.began))
 	}
+}
+
+// announceMax is how long the announcement of a batch may take on a full link. It is repeated by datagram after a second.
+const announceMax = 3 * time.Second
+
+// isLinkFull reports whether this node is known to be the slow one. A second source would then only add a copy.
+func (x *exchange) isLinkFull(now member.Time) bool {
+	return x.cfg.LinkFull != nil && x.cfg.LinkFull(now)
 }

@@ -30,7 +30,9 @@ type exchange struct {
 	keys    *keys
 	context *context
 
-	last     member.Time  // when this node last began an exchange
+	last     member.Time   // when this node last began an exchange
+	asked    member.NodeID // the peer that was asked last
+	askedAt  member.Time
 	putOff   effect.Timer // since a burst of broadcasts has first prevented one
 	served   served
 	beside   beside
@@ -75,6 +77,7 @@ func (x *exchange) begin(now member.Time, with effect.Peer) {
 		return
 	}
 	x.last = now
+	x.asked, x.askedAt = with.ID, now
 	if len(x.context.origins) > sliceOrigins {
 		hashes := x.context.sliced
 		x.cfg.Out.Open(with.ID, with.Addr, with.Lane)
@@ -87,6 +90,14 @@ func (x *exchange) begin(now member.Time, with effect.Peer) {
 // mayAsk reports whether a peer may be asked for writes: not while they are coming from another one,
 // or as broadcasts.
 func (x *exchange) mayAsk(now member.Time, id member.NodeID) bool {
+	if x.isLinkFull(now) {
+		if source, _, busy := x.incoming.Source(now); busy {
+			return source == id
+		}
+		if id != x.asked && now.Sub(x.askedAt) < announceMax { // its answer may wait behind other frames
+			return false
+		}
+	}
 	if source, busy := x.incoming.Reliable(now); busy {
 		return source == id
 	}
@@ -226,6 +237,7 @@ func (x *exchange) onVector(now member.Time, from effect.Peer, v *wire.Vector) {
 		x.served.bytes[from.ID] += a.size
 	}
 	if v.Ask && less && x.mayAsk(now, from.ID) {
+		x.asked, x.askedAt = from.ID, now
 		x.sendVector(from, false, v.Covered)
 	}
 }

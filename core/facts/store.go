@@ -38,6 +38,8 @@ type Config struct {
 	// Broadcast sends a write of this node to all members. If it reports false, or is nil, the
 	// write travels as a rumor.
 	Broadcast func(now member.Time, e *Entry) bool
+	// LinkFull, if set, reports whether a slow frame fills the link of this node.
+	LinkFull func(member.Time) bool
 	// Withheld returns the first write of this node that anti-entropy should leave to Broadcast, along with all later
 	// ones. Otherwise the members would fetch a backlog all at once. It may be nil.
 	Withheld func() (first uint64, any bool)
