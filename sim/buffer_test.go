@@ -98,3 +98,18 @@ func TestASlowMemberDoesNotFillItsLinkWithAnswersToPulls(t *testing.T) {
 		t.Errorf("of 600 deliveries, %d are made and %d reported", c.Stats().Delivered, c.Stats().Missed)
 	}
 }
+
+func TestLostAcksHoldBackNoLargeMessageOnALongRoute(t *testing.T) {
+	testsize.Slow(t)
+	c, all := formed(t, 3, 1), span(0, 3)
+	c.Run(15 * time.Second)
+	c.SetPath(all, all, Path{Delay: 300 * time.Millisecond})
+	c.LossOn(all, all, 0.1)
+	for n := range uint64(600) {
+		call(c, 0, 1500, 0)
+		if waiting := n + 1 - c.Stats().Published; waiting > 40 {
+			t.Fatalf("%d calls wait at %v", waiting, c.Now())
+		}
+		c.Run(50 * time.Millisecond)
+	}
+}

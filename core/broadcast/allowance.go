@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // allowance bounds the large messages of this node that have not reached most members, so that they do not grow old in the
@@ -96,6 +97,19 @@ func (rc *receipts) hasStalled(now member.Time, t *tally) bool {
 		progress, patience = t.acked, min(rc.links.pace.limit(), narrowAfter)
 	}
 	return now.Sub(progress) >= patience && rc.cfg.Congestion.Unqueued(now)
+}
+
+// onSpread ends the spreading of a message, and of the earlier ones that are no larger. Streams keep their order, so
+// those no longer wait for the link, and only their acks were lost.
+func (rc *receipts) onSpread(t *tally) {
+	if 2*t.reached > t.live {
+		for i := slices.Index(rc.spreading, t) - 1; i >= 0; i-- {
+			if earlier := rc.spreading[i]; wire.Chunks(earlier.bytes) <= wire.Chunks(t.bytes) {
+				rc.endSpreading(earlier)
+			}
+		}
+	}
+	rc.endSpreading(t)
 }
 
 func (rc *receipts) endSpreading(t *tally) {

@@ -225,7 +225,7 @@ func (rc *receipts) countPeer(t *tally, id member.NodeID) {
 // touch notes that a receipt has changed, so that the next flush reports it.
 func (rc *receipts) touch(t *tally) {
 	if spread := t.done || 2*t.reached > t.live; t.bulk && spread {
-		rc.endSpreading(t)
+		rc.onSpread(t)
 	}
 	if t.seq != 0 && !t.changed {
 		t.changed = true
