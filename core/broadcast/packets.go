@@ -153,7 +153,7 @@ func (w *writer) piece(now member.Time, which wire.Lane, n wire.Number, p *piece
 	}
 	w.l.lanes[which].wrote(now, p, size)
 	ls.await(now, w.l, which, p)
-	ls.cfg.Congestion.OnSent(now, w.l.peer.ID, which)
+	ls.cfg.Congestion.OnSent(now, w.l.peer.ID, which, size)
 }
 
 // relay completes the relay in links.msg with a broadcast or a chunk, writes it, and returns its

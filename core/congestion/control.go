@@ -31,6 +31,7 @@ type Control struct {
 	scouts  scouts
 	queue   queue
 	deficit deficit
+	load    load
 	surge   surge
 	window  window
 	drain   drain

@@ -81,8 +81,9 @@ func (m *meter) add(s sample, least int, growthMax time.Duration) {
 
 // OnSent notes that a piece was sent which the peer will acknowledge. A peer that may be dead does not count, nor
 // does a single detour, which first needs a handshake.
-func (c *Control) OnSent(now member.Time, id member.NodeID, lane wire.Lane) {
+func (c *Control) OnSent(now member.Time, id member.NodeID, lane wire.Lane, bytes int) {
 	c.deficit.lastSent = now
+	c.addLoad(now, bytes)
 	if lane != wire.LaneBulk && c.Detoured(id, now.Add(-slack)) && !c.withoutUDP(now) {
 		return
 	}
@@ -113,7 +114,7 @@ func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
 	overtakes := ack.Lane == wire.LaneBulk && m.rate.trip <= c.overall.Timeout()
 	overflows := m.shortfall == shortfallMax && shared && queued && !overtakes
 	deep := 2*m.rate.trip >= c.periods(3) && m.leaps >= 2 && m.shortfall > 0 // a third sample would take seconds
-	grows := (m.growth == c.cfg.Period || deep) && c.queue.late.all
+	grows := (m.growth == c.cfg.Period || deep) && c.queue.late.all && c.load.heavy.Running(now)
 	if overflows || grows {
 		*m = meter{rate: m.rate}
 		c.onMeasuredDeficit(now, min(m.rate.trip, c.overall.Timeout())) // probes do not wait in the buffers of streams

@@ -20,7 +20,7 @@ func (r *rig) flow(d time.Duration, fate func(at time.Duration, to byte) time.Du
 	for at := time.Duration(0); at < d; at += 5 * ms {
 		r.now = r.now.Add(5 * ms)
 		to := byte(at/(5*ms)%4 + 1)
-		r.OnSent(r.now, peer(to), wire.LaneSmall)
+		r.OnSent(r.now, peer(to), wire.LaneSmall, 256)
 		if trip := fate(at, to); trip > 0 {
 			flying = append(flying, piece{to, r.now, r.now.Add(trip)})
 		}

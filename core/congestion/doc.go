@@ -22,7 +22,7 @@
 //
 //   - state.go, room.go, window.go and budget.go: what callers ask for.
 //   - path.go and queue.go: the round trips to each peer, and whether all are late.
-//   - rate.go, deficit.go and surge.go: the evidence, and the verdict that lets delay steer the window.
+//   - rate.go, load.go, deficit.go and surge.go: the evidence, and the verdict that lets delay steer the window.
 //   - drain.go: the test that ends a wrong verdict.
 //   - burst.go, wait.go and backlog.go: three queues that make no datagram late, or not yet. They are a short
 //     one before the link, the one before this node's CPU, and the buffers of streams.

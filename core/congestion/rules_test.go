@@ -66,7 +66,7 @@ func (r *rig) stretch(lane wire.Lane, pieces int) (ack func(trips ...time.Durati
 	sent := r.now
 	for group := range 12 {
 		for range pieces {
-			r.OnSent(sent.Add(time.Duration(group)*20*ms), peer(1), lane)
+			r.OnSent(sent.Add(time.Duration(group)*20*ms), peer(1), lane, 256)
 		}
 	}
 	return func(trips ...time.Duration) {
@@ -87,7 +87,7 @@ func TestChunksThatWaitForAHandshakeAreNoDeficit(t *testing.T) {
 		for i := range sent {
 			sent[i] = r.now.Add(time.Duration(i) * sampleMin)
 			for to := range byte(30) {
-				r.OnSent(sent[i], peer(to+1), wire.LaneBulk)
+				r.OnSent(sent[i], peer(to+1), wire.LaneBulk, 256)
 			}
 		}
 		for _, at := range sent { // only the open connections deliver
@@ -198,6 +198,16 @@ func TestRulesOfTheEvidence(t *testing.T) {
 			r.delay()
 			r.stretch(wire.LaneSmall, 4)(700*ms, 1600*ms)
 			return r.Notifies(r.now)
+		},
+		"a trickle is not the cause of a growing queue": func(r *rig) bool {
+			r.delay()
+			for trip := 300 * ms; trip < 3*time.Second && !r.Notifies(r.now); trip += 400 * ms {
+				sent := r.now
+				r.OnSent(sent, peer(1), wire.LaneSmall, 256)
+				r.pass(trip)
+				r.OnAcked(r.now, peer(1), Delivery{Lane: wire.LaneSmall, Pieces: 1, Sent: sent, Exact: true})
+			}
+			return r.deficit.datagrams.growth == r.cfg.Period && !r.Notifies(r.now)
 		},
 		"two steps of a route do not": func(r *rig) bool {
 			r.delay()
