@@ -94,9 +94,8 @@ func (c *Control) OnSent(now member.Time, id member.NodeID, lane wire.Lane, byte
 
 // OnAcked notes a peer's ack for some pieces.
 func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
-	if ack.Lane == wire.LaneBulk { // streams go on sending what they have taken
-		c.drain.postpone(now)
-		c.backlog.moved = now
+	if ack.Lane == wire.LaneBulk {
+		c.onChunkAcked(now, ack.Sent)
 	}
 	m, peers := c.deficit.meter(ack.Lane), c.cfg.Peers()
 	m.ackers.add(id, peers)
@@ -118,6 +117,16 @@ func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
 	if overflows || grows {
 		*m = meter{rate: m.rate}
 		c.onMeasuredDeficit(now, min(m.rate.trip, c.overall.Timeout())) // probes do not wait in the buffers of streams
+	}
+}
+
+// onChunkAcked notes that a stream delivers. If it is as quick as a datagram, its ack earns as any other
+// answer, and so pays for the copies that lost acks cause.
+func (c *Control) onChunkAcked(now, sent member.Time) {
+	c.drain.postpone(now) // streams go on sending what they have taken
+	c.backlog.moved = now
+	if now.Sub(sent) <= c.overall.Timeout() && !c.deficit.verdict.Running(now) {
+		c.earn(now)
 	}
 }
 

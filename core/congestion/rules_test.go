@@ -136,6 +136,12 @@ func TestRulesOfTheBudget(t *testing.T) {
 			r.Repaired(r.now)
 			return open == share && r.drain(Repair) == 1
 		},
+		"the ack of a chunk earns unless it has waited": func(r *rig) bool {
+			gain := func(took time.Duration) int {
+				return r.gain(func() { r.OnAcked(r.now, peer(1), Delivery{Lane: wire.LaneBulk, Pieces: 1, Sent: r.now.Add(-took)}) })
+			}
+			return gain(ms) == share && gain(500*ms) == 0
+		},
 		"copies of chunks are free until answers are late": func(r *rig) bool {
 			free := r.SpendCopy(r.now, 1<<20)
 			r.delay()
