@@ -104,8 +104,8 @@ func TestLostAcksHoldBackNoLargeMessageOnALongRoute(t *testing.T) {
 	c, all := formed(t, 3, 1), span(0, 3)
 	c.Run(15 * time.Second)
 	c.SetPath(all, all, Path{Delay: 300 * time.Millisecond})
-	c.LossOn(all, all, 0.1)
-	for n := range uint64(600) {
+	c.LossOn(all, all, 0.15)
+	for n := range uint64(1200) {
 		call(c, 0, 1500, 0)
 		if waiting := n + 1 - c.Stats().Published; waiting > 40 {
 			t.Fatalf("%d calls wait at %v", waiting, c.Now())
