@@ -283,13 +283,13 @@ func TestADiallerOutwaitsItsPeerAfterALargeFrame(t *testing.T) {
 	})
 }
 
-func TestAStreamThatOutlivesALargeFrameIsUsedAgainButNotKept(t *testing.T) {
+func TestAStreamThatOutlivesALargeFrameIsNotUsedAgain(t *testing.T) {
 	for _, pause := range []time.Duration{idleAccepted - time.Second, idleAccepted + time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			h := hosts(t, 2)
 			h[0].send(1, data(2*chunkSize), pause)
 			h[0].send(1, wire.Append(nil, &wire.Vector{}), time.Minute)
-			h[1].want(t, 2, 1+uint64(pause/idleAccepted), 0)
+			h[1].want(t, 2, 2, 0)
 		})
 	}
 }

@@ -217,6 +217,10 @@ func (s *Pool) SendWith(peer member.NodeID, addr netip.AddrPort, payload, tail [
 func (s *Pool) linkTo(to destination) *link {
 	if open := s.peers[to.to]; len(open) > 0 && !to.fresh {
 		l := open[len(open)-1]
+		if l.state == resting && !l.kept { // its peer may be of a release that would not answer the test
+			s.remove(l)
+			return s.linkTo(to)
+		}
 		if l.state == resting {
 			l.becomeWaking(to)
 		}
