@@ -4,7 +4,6 @@ package core
 func (m *Machine) onProgress(now Time, in *Progress) {
 	if m.routes.Lane(in.Peer) == Stream { // answers wait behind the frame, too
 		m.swim.OnProgress(now, in.Peer)
-		m.messages.OnProgress(now, in.Peer)
 	}
 	m.routes.OnProgress(now, in.Peer)
 	m.joiner.OnProgress(now, in.Addr)
