@@ -173,13 +173,16 @@ func (l *Ledger) recount(now member.Time) {
 	}
 }
 
+// WasAway reports whether a peer was on the other side of a partition with which this node has not compared since.
+func (l *Ledger) WasAway(peer member.NodeID) bool { return slices.Contains(l.away, peer) }
+
 // Weigh returns the time to pass to Prove or Owes for an answer about facts, to a question that was asked at asOf.
 func (l *Ledger) Weigh(now member.Time, peer member.NodeID, asOf member.Time, unsure bool) member.Time {
 	if !unsure && l.cfg.Node.OnSurePeer() {
 		l.OnMembers(now)
 	}
 	l.recount(now)
-	if unsure && !slices.Contains(l.away, peer) {
+	if unsure && !l.WasAway(peer) {
 		return none
 	}
 	return asOf

@@ -86,7 +86,8 @@ func (c *Collector) OnEntries(now member.Time, from effect.Peer, with wire.Trail
 // askVector asks a peer which writes of facts it knows, in some slices. It does so once a period,
 // unless the evidence is running out.
 func (c *Collector) askVector(now member.Time, peer effect.Peer, covered uint64) {
-	if covered == 0 || c.swim.Busy(now, peer.ID) || c.node.AwaitsVector(now) || !c.ledger.WantsVector(now, peer.ID) {
+	spared := c.swim.Busy(now, peer.ID) && !c.ledger.WasAway(peer.ID) // prompt members of this side may have no evidence to give
+	if covered == 0 || spared || c.node.AwaitsVector(now) || !c.ledger.WantsVector(now, peer.ID) {
 		return
 	}
 	if now.Sub(c.asked) < c.control.Rest(now) && c.ledger.Stale(now, freshness.Facts) { // until then it must find out that it is
