@@ -64,6 +64,17 @@ func (c *Control) OnStreamWait(now member.Time, id member.NodeID, waited time.Du
 	}
 }
 
+// OnStreamFailed notes that a stream could not be opened, or has carried no byte for many seconds. If no other one moves
+// either, although datagrams pass no queue, the streams are broken and have no backlog. The verdict would keep their frames from
+// taking datagrams, and their silence would prolong it.
+func (c *Control) OnStreamFailed(now member.Time) {
+	b := &c.backlog
+	if c.wasBacklogged(now) && c.Unqueued(now) && now.Sub(b.moved) >= c.periods(freshPeriods) {
+		*b = backlog{moved: b.moved, passed: b.passed}
+		c.budget.sizedUntil = now
+	}
+}
+
 // streamsStarve reports whether no stream has delivered anything for some time, while messages pass a queue. TCP backs off where
 // datagrams do not, so these can take a whole link and lose little. The deficit is then that of the streams, which give no samples.
 func (c *Control) streamsStarve(now member.Time, waited time.Duration) bool {

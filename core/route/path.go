@@ -182,6 +182,7 @@ func (p *path) testStream(now member.Time) {
 func (p *path) onStreamFailed(now member.Time) {
 	s := &p.stream
 	s.waiting = 0
+	p.r.cfg.Congestion.OnStreamFailed(now)
 	unsure := !p.judgeable(now) || p.unsure != 0 && now.Sub(p.unsure) < dialMax
 	// A peer that few members reach is suspected again and again, so one that answers here gets only a second chance.
 	again := s.health == doubted && p.datagram.answered != 0 && now.Sub(p.datagram.answered) < dialMax
