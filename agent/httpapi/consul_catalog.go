@@ -244,9 +244,11 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request, body 
 		if n := c.NodeNamed(body.Node); n != nil && dc != "" && n.Datacenter != dc {
 			return badRequest("node " + quote(n.Name) + " is in " + quote(n.Datacenter) + ", not in " + quote(dc))
 		}
-		isDeferred := h.deferDeletion(w, r, deferred.Deletion{Node: body.Node, Service: body.ServiceID, Check: body.CheckID})
+		isDeferred := h.deferDeletion(w, r, deferred.Deletion{Node: body.Node, Service: body.ServiceID, Check: body.CheckID, Datacenter: dc})
 		switch {
-		case isDeferred, hasExternal(h.node, &body):
+		case hasExternal(h.node, &body):
+		case isDeferred:
+			return nil
 		case h.staleness().Age > 0:
 			addProblem(w, "this agent is stale and does not have that: it is removed if others have it, but what belongs to it may stay")
 		default: // Consul answers true all the same

@@ -25,6 +25,8 @@ type Deletion struct {
 	Node    string `json:"node,omitempty"`
 	Service string `json:"service,omitempty"`
 	Check   string `json:"check,omitempty"`
+	// Datacenter, unless it is empty, must be that of Node.
+	Datacenter string `json:"datacenter,omitempty"`
 }
 
 // Node is the node of the agent.
@@ -44,9 +46,9 @@ func Add(ctx context.Context, node Node, d Deletion) error {
 	return records.New(records.Deletions, node, undecoded, nil).Put(ctx, key, d)
 }
 
-// Finish carries out the stored deletions of a node that has synced, and returns how many keys it has deleted. spell returns
-// a name as the external node that has it is spelled. It fails only if ctx or the node ends, and the next call then does the rest.
-func Finish(ctx context.Context, node Node, spell func(string) string) (deleted int, err error) {
+// Finish carries out the stored deletions of a node that has synced, and returns how many keys it has deleted. find returns
+// the spelling and the datacenter of an external node. It fails only if ctx or the node ends, and the next call then does the rest.
+func Finish(ctx context.Context, node Node, find func(string) (name, datacenter string)) (deleted int, err error) {
 	stored := records.Deletions.Facts(node)
 	for record := range stored.Snapshot().Below(keysOf(node)) {
 		d, err := records.JSON[Deletion](record.Key, record.Value)
@@ -56,8 +58,8 @@ func Finish(ctx context.Context, node Node, spell func(string) string) (deleted 
 		var count int
 		if d.Node == "" {
 			count, err = door.DeleteOlder(ctx, node.Facts(""), d.userKeys(node), record.Time)
-		} else {
-			d.Node = spell(d.Node)
+		} else if name, datacenter := find(d.Node); d.Datacenter == "" || d.Datacenter == datacenter {
+			d.Node = name
 			count, err = door.DeleteOlder(ctx, records.Externals.Facts(node), d.externalKeys(node, record.Time), record.Time)
 		}
 		deleted += count
