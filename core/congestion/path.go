@@ -136,7 +136,7 @@ func (c *Control) noteShortest(now member.Time, p *path, took time.Duration) {
 	}
 	r.shortest, p.shortest = min(r.shortest, took), min(p.shortest, took)
 	ownQueue := c.limited(now) && c.queue.recovery.Running(now) // a short one runs empty while the window is small
-	if now.Sub(r.since) >= c.periods(recentPeriods) && !ownQueue && !c.burst.slowFrame.Running(now) {
+	if now.Sub(r.since) >= c.periods(recentPeriods) && !ownQueue && !c.LinkFull(now) {
 		p.shortest = max(p.shortest, min(r.shortest, c.cfg.Timeout))
 		*r = recent{}
 	}
