@@ -217,23 +217,23 @@ func TestTheLastSurvivorHasNoBacklog(t *testing.T) {
 }
 
 func TestFewWritesGetAWarningUnderHeavyLoss(t *testing.T) {
-testsize.Large(t)
-const seeds, writes = 16, 150
-warned := 0
-for seed := range uint64(seeds) {
-c := newCluster(t, Options{Nodes: 6, Seed: seed, Network: Network{Latency: 20 * time.Millisecond, Jitter: 5 * time.Millisecond}})
-c.StartAll(0)
-c.Run(20 * time.Second)
-c.LossOn(span(0, 6), span(0, 6), 0.3)
-for i := range writes {
-wait := new(core.Confirm)
-wait.Then = func() { warned += min(len(wait.Lacking), 1) }
-c.Step(i%3, &core.Write{Change: facts.Change{Key: fmt.Sprint("b", i), Value: "v"}})
-c.Step(i%3, wait)
-c.Run(400 * time.Millisecond)
-}
-}
-if warned > 102 { // as many as in 0.6
-t.Errorf("%d of %d writes got a warning", warned, seeds*writes)
-}
+	testsize.Large(t)
+	const seeds, writes = 16, 150
+	warned := 0
+	for seed := range uint64(seeds) {
+		c := newCluster(t, Options{Nodes: 6, Seed: seed, Network: Network{Latency: 20 * time.Millisecond, Jitter: 5 * time.Millisecond}})
+		c.StartAll(0)
+		c.Run(20 * time.Second)
+		c.LossOn(span(0, 6), span(0, 6), 0.3)
+		for i := range writes {
+			wait := new(core.Confirm)
+			wait.Then = func() { warned += min(len(wait.Lacking), 1) }
+			c.Step(i%3, &core.Write{Change: facts.Change{Key: fmt.Sprint("b", i), Value: "v"}})
+			c.Step(i%3, wait)
+			c.Run(400 * time.Millisecond)
+		}
+	}
+	if warned > 102 { // as many as in 0.6
+		t.Errorf("%d of %d writes got a warning", warned, seeds*writes)
+	}
 }

@@ -20,7 +20,7 @@ type burst struct {
 	least    time.Duration // about the shortest of some dozens; jitter leaves it small
 
 	slowFrame effect.Timer // see OnProgress
-passed member.Time // when an answer has last passed no queue while that ran; 0: none has
+	passed    member.Time  // when an answer has last passed no queue while that ran; 0: none has
 
 	silent member.Time // when the first datagram was sent that has timed out since the last answer
 	probes int         // resends since then
@@ -35,9 +35,9 @@ func (b *burst) noteAnswer(now, sent member.Time) {
 // noteWait notes how long an answer has waited in queues. A stall may be the peer's own, so it is not usual.
 func (b *burst) noteWait(queued time.Duration, stall bool) {
 	b.queued = min(max(queued, 0), slack)
-if b.queued < queueSign {
-b.passed = b.answered
-}
+	if b.queued < queueSign {
+		b.passed = b.answered
+	}
 	if !stall {
 		b.usual += (b.queued - b.usual) / 8
 	}

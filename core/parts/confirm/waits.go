@@ -282,8 +282,8 @@ func (cs *confirmations) onLate(now member.Time) {
 			return cs.control.Pace(now, id) == congestion.Prompt && (!known || cs.control.Timeouts(id) > 0)
 		}
 		nobodyTells := !known && !cs.inquiry.covers(now, cs.waiting[0].upTo)
-// Resends back off, and make a member look slow. Where no queue explains that, a question is the quicker repair.
-overdue := cs.control.Unqueued(now) && now.Sub(max(cs.inquiry.askedAt, cs.waiting[0].sent)) > inquiryAgain
+		// Resends back off, and make a member look slow. Where no queue explains that, a question is the quicker repair.
+		overdue := cs.control.Unqueued(now) && now.Sub(max(cs.inquiry.askedAt, cs.waiting[0].sent)) > inquiryAgain
 		ask = nobodyTells || overdue || slices.ContainsFunc(cs.holdingUp(), lost)
 	}
 	if ask {
