@@ -20,8 +20,8 @@ func TestADownloadThatAProxyHasCutShortFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := range len(whole) {
-		body, want := whole[:i+1], io.ErrUnexpectedEOF
+	for i := range len(whole) + 1 {
+		body, want := whole[:i], io.ErrUnexpectedEOF
 		if body == whole {
 			want = nil
 		}
