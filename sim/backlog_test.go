@@ -144,6 +144,18 @@ func TestAPlainWriteBehindALongBacklogAgesNobody(t *testing.T) {
 	})
 }
 
+func TestAWriteThatWaitsAtTheMembersOutlivesItsWriter(t *testing.T) {
+	c, _ := behindOneLink(t, 1)
+	putMany(t, c, 5, 1000, 1000)
+	c.Run(time.Second / 2)
+	putAndConfirm(c, 5, "k", "1")
+	c.Run(6 * time.Second)
+	c.Pause(5)
+	until(t, c, 20*time.Second, "the others show it", showKey(c, span(0, 5), "k"))
+	c.Run(5 * time.Second)
+	requireCurrent(t, c, span(0, 5))
+}
+
 func TestARevocationOvertakesABacklog(t *testing.T) {
 	c, all := behindOneLink(t, 1)
 	putMany(t, c, 5, 2000, 500)

@@ -48,9 +48,10 @@ func (m *merger) apply(now member.Time, e *Entry, hops uint8) bool {
 	return !m.keys.refuses(e) && m.merge(now, e, hops)
 }
 
-// resume applies a write that has waited.
-func (m *merger) resume(now member.Time, e *Entry, hops uint8) {
-	if !m.isStale(e.Dot(), e.time) {
+// resume applies a write that has waited. If all members have held it back, they must not all drop it with its writer.
+func (m *merger) resume(now member.Time, e *Entry, hops uint8, held bool) {
+	outlivesWriter := held && e.time > m.keys.forgotten.horizon
+	if outlivesWriter || !m.isStale(e.Dot(), e.time) {
 		m.apply(now, e, hops)
 	}
 }

@@ -44,6 +44,7 @@ type sequence struct {
 	stalled  member.Time
 	progress uint64
 	patient  bool // see [order.isPatient]; as of the last review
+	held     bool // they have been, so they are applied even if their writer goes
 }
 
 // due returns when the first write stops waiting.
@@ -123,6 +124,7 @@ func (d *order) isOver(now member.Time, s *sequence) bool {
 		s.progress = s.hash
 	}
 	s.patient = now >= s.early[0].until && d.isPatient(s)
+	s.held = s.held || s.patient
 	return now >= s.due()
 }
 
@@ -162,13 +164,13 @@ func (d *order) watch(now member.Time, o *origin) {
 }
 
 // review applies the writes that need wait no longer, and finds out whether there are gaps.
-func (d *order) review(now member.Time, receiving bool, apply func(member.Time, *Entry, uint8)) {
+func (d *order) review(now member.Time, receiving bool, apply func(now member.Time, e *Entry, hops uint8, held bool)) {
 	d.waiting = slices.DeleteFunc(d.waiting, func(s *sequence) bool {
 		for len(s.early) > 0 && d.isOver(now, s) {
 			w := s.early[0]
 			s.early[0], s.early = earlyWrite{}, s.early[1:]
 			d.bytes -= len(w.text) + entryCost
-			apply(now, w.Entry, w.hops)
+			apply(now, w.Entry, w.hops, s.held)
 			d.watch(now, s.origin)
 		}
 		return len(s.early) == 0

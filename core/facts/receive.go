@@ -75,7 +75,7 @@ func (s *Store) Receive(now member.Time, from effect.Peer, t wire.Type, body []b
 
 // OnVector is [Store.Receive] for a vector that the caller has decoded.
 func (s *Store) OnVector(now member.Time, from effect.Peer, v *wire.Vector) {
-	if s.search.isAnswer(v) {
+	if s.search.isAnswer(from.ID, v) {
 		s.NoteVector(now, from, v)
 		return
 	}

@@ -21,7 +21,8 @@ type search struct {
 	// next review replaces them by all live members.
 	candidates []candidate
 	all        bool
-	next       member.Time // of questions
+	next       member.Time  // of questions
+	found      effect.Timer // runs after a holder has answered
 }
 
 type candidate struct {
@@ -81,14 +82,16 @@ func (s *search) onVector(now member.Time, from member.NodeID, v wire.Vector) (h
 		s.candidates = slices.DeleteFunc(s.candidates, func(c candidate) bool { return c.id == from })
 	}
 	if holds {
+		s.found.Start(now, 2*searchRetry)
 		s.candidates = append(s.candidates, candidate{id: from, ask: now.Add(searchRetry)})
 	}
 	return holds
 }
 
 // isAnswer reports whether a vector answers a question of the search, and so is no request for writes.
-func (s *search) isAnswer(v *wire.Vector) bool {
-	return s.running() && v.Ask && v.Covered == s.covered && v.Covered != allSlices
+func (s *search) isAnswer(from member.NodeID, v *wire.Vector) bool {
+	isAsked := slices.ContainsFunc(s.candidates, func(c candidate) bool { return c.id == from && c.unanswered > 0 })
+	return isAsked && v.Ask && v.Covered == s.covered && v.Covered != allSlices
 }
 
 // review asks the members whose turn it is, or ends the search.
@@ -130,7 +133,11 @@ func (s *search) ask(now member.Time) {
 	for _, p := range peers {
 		live[p.ID] = p
 	}
-	for asked := 0; asked < searchBatch && len(s.candidates) > 0 && now >= s.candidates[0].ask; {
+	batch := searchBatch
+	if s.found.Running(now) { // more answers would not end the search, which may last as long as the store is full
+		batch = 1
+	}
+	for asked := 0; asked < batch && len(s.candidates) > 0 && now >= s.candidates[0].ask; {
 		c := s.candidates[0]
 		s.candidates = s.candidates[1:]
 		to, isLive := live[c.id]
