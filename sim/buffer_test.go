@@ -61,13 +61,15 @@ func TestMembersWithoutRoomDoNotWaitForEachOther(t *testing.T) {
 	until(t, c, 10*time.Second, "all arrive", func() bool { return c.Stats().Delivered == 6*6*5 })
 }
 
-func TestOneSlowMemberDoesNotFillTheSendBuffer(t *testing.T) {
+func TestAFewSlowMembersDoNotFillTheSendBuffer(t *testing.T) {
 	testsize.Slow(t)
-	c := smallBuffers(t, 5)
-	c.ShareLink(span(0, 4), Link{Bandwidth: 1e6, Queue: 400 * time.Millisecond})
-	c.ShareLink([]int{4}, Link{Bandwidth: 20_000})
-	callInTurn(c, 0, 100, make([]byte, 60_000))
-	until(t, c, 90*time.Second, "all are accepted", func() bool { return c.Stats().Published == 100 }) // the slow one needs 300 s
+	for _, slow := range []int{1, 2} {
+		c := smallBuffers(t, 5*slow)
+		c.ShareLink(span(0, 4*slow), Link{Bandwidth: slow * 1e6, Queue: 400 * time.Millisecond})
+		c.ShareLink(span(4*slow, 5*slow), Link{Bandwidth: slow * 20_000})
+		callInTurn(c, 0, 100, make([]byte, 60_000))
+		until(t, c, time.Duration(slow)*90*time.Second, "all are accepted", func() bool { return c.Stats().Published == 100 }) // the slow ones need 300 s
+	}
 }
 
 func TestASilentMemberHoldsBackNoLargeMessageOnAWideLink(t *testing.T) {

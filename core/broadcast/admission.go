@@ -13,9 +13,7 @@ func (ts *turns) Room(now member.Time, size int) congestion.Room {
 	switch {
 	case ts.links.window.displaces(size):
 		return congestion.ForNone
-	case window == smallWindow && size <= ts.cfg.PayloadMax: // large messages may only have slow receivers
-		return congestion.ForAll
-	case ts.chunksWait(now, window), ts.receipts.exceedsAllowance(now):
+	case size > ts.cfg.PayloadMax && (ts.chunksWait(now, window) || ts.receipts.exceedsAllowance(now)):
 		return congestion.ForNone
 	case window == smallWindow, !ts.fills(now, window):
 		return congestion.ForAll

@@ -112,7 +112,7 @@ func (in *intake) takeChunk(now member.Time, o *origin, b *broadcast, r *wire.Re
 		}
 		if crowded {
 			in.drops[dropWindow]++
-			return inTransit(now, o, r), true, !in.cfg.Batched
+			return inTransit(now, o, r), true, !in.cfg.Batched && !r.Repair
 		}
 		b = in.keep(now, o, r.Seq, 0)
 		if b == nil {

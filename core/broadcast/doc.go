@@ -48,7 +48,8 @@
 //	                                                                            handout.go, slow.go,
 //	                                                                            detour.go, rollback.go
 //
-// There are two exceptions to the order. intake tells digests which broadcasts are new, and repairs
+// There are three exceptions to the order. window asks links how far the peers lag.
+// intake tells digests which broadcasts are new, and repairs
 // which are missing. And repairs tells tree when a pull shows that a delegate is silent.
 //
 // All parts use the counters and buffers of type common. Three records belong to no single part,

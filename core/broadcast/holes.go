@@ -76,17 +76,17 @@ func (rp *repairs) got(now member.Time, o *origin, seq uint64) {
 }
 
 // onAnswer takes note of a relay that answers a pull. b may be nil. A second copy of a chunk is no progress. If it has waited for
-// the link, this node asks faster than that carries the answers, so pulls pause for as long.
+// the link, this node asks faster than that carries the answers, so pulls for that origin pause for as long.
 func (rp *repairs) onAnswer(now member.Time, b *broadcast, r *wire.Relay, fresh bool) {
 	if fresh || !r.Chunked {
 		rp.window.onRepair(now, r.Age)
 		return
 	}
-	if b == nil || rp.cfg.Batched {
+	if b == nil || b.origin.repair == nil || rp.cfg.Batched {
 		return
 	}
 	if waited := now.Sub(b.born) - r.Age; waited >= narrowAfter {
-		rp.glutted.Start(now, min(waited, bulkTimeoutMax))
+		b.origin.repair.glutted.Start(now, min(waited, bulkTimeoutMax))
 	}
 }
 

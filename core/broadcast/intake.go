@@ -123,6 +123,9 @@ func (in *intake) evict(now member.Time, b *broadcast) {
 func (in *intake) expire(now member.Time) {
 	for b := in.window.expired(now); b != nil; b = in.window.expired(now) {
 		b.origin.expired = max(b.origin.expired, b.seq)
+		if in.digests.met == member.Never && in.isOwn(b) { // nobody has missed it
+			in.rollback.fresh = b.seq
+		}
 		in.keepNews(b)
 		in.evict(now, b)
 	}

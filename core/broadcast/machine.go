@@ -40,7 +40,7 @@ func New(now member.Time, cfg Config) *Machine {
 	cfg.setDefaults()
 	m := &Machine{common: common{cfg: cfg, now: now}}
 	s := &m.common
-	m.window = window{common: s}
+	m.window = window{common: s, links: &m.links}
 	m.links = links{common: s, window: &m.window, flushAt: member.Never, laneDue: member.Never}
 	m.links.msg.digest.rand = cfg.Rand
 	m.receipts = receipts{common: s, links: &m.links, window: &m.window}

@@ -15,13 +15,12 @@ import (
 // to keep it, and only until its later ones take half of its window. So that half is a send buffer, as in TCP: while a
 // member waits for its oldest message, it has no room for another.
 //
-// Slow members must not hold back the others. So a message is owed only if it has lately met an overload, and to no
-// member for more than slowTimes as long as another one has needed.
+// Slow members must not hold back the others. So a message is owed only if it has lately met an overload, and only
+// for slowTimes as long as many members lag.
 type owed struct {
 	total      uint32        // what all broadcasts of this node have taken in the window; it wraps around
 	overloaded member.Time   // when a link or the room for unfinished broadcasts was last seen to be full
 	messages   []owedMessage // by number
-	longest    [2]lag        // of two peers
 }
 
 type owedMessage struct {
@@ -72,12 +71,12 @@ func (w *window) owe(now member.Time, l *link, b *broadcast) {
 	if o.overloaded < max(b.born, now.Add(-w.cfg.Timing.Window)) {
 		return
 	}
-	latest := lag{peer: l.peer.ID, age: now.Sub(b.born)}
-	latest.counts.Start(now, w.cfg.Timing.Window/2)
-	wait := min(2*latest.age, w.cfg.Timing.Window/4)
-	if w.common.others() > 1 {
-		wait = min(wait, slowTimes*o.compare(now, latest)-latest.age)
+	age := now.Sub(b.born)
+	if age >= l.lag.at(now) {
+		l.lag.age = age
+		l.lag.counts.Start(now, w.cfg.Timing.Window/2)
 	}
+	wait := min(2*age, w.cfg.Timing.Window/4, slowTimes*w.links.commonLag(now)-age)
 	if wait <= 0 {
 		return
 	}
@@ -85,33 +84,37 @@ func (w *window) owe(now member.Time, l *link, b *broadcast) {
 	if !found {
 		o.messages = slices.Insert(o.messages, i, owedMessage{seq: b.seq, offset: b.offset})
 	}
-	if m := &o.messages[i]; now.Add(wait) > m.awaited.End() {
-		m.awaited.Start(now, wait)
-	}
+	o.messages[i].awaited.Start(now, wait)
 }
 
-// lag is the age of a message that a peer has lacked.
+// lag is the age of the oldest message of this node that a peer has lately lacked.
 type lag struct {
-	peer   member.NodeID
 	age    time.Duration
 	counts effect.Timer
 }
 
-// compare notes the lag of a peer, and returns the longest of any other.
-func (o *owed) compare(now member.Time, latest lag) time.Duration {
-	for i := range o.longest {
-		if !o.longest[i].counts.Running(now) {
-			o.longest[i] = lag{}
+func (l lag) at(now member.Time) time.Duration {
+	if l.counts.Running(now) {
+		return l.age
+	}
+	return 0
+}
+
+// commonLag returns the longest lag that over a quarter of the peers have, and not just one of several.
+func (ls *links) commonLag(now member.Time) time.Duration {
+	lags := make([]time.Duration, 0, starMax)
+	for _, l := range ls.all {
+		if d := l.lag.at(now); d > 0 {
+			lags = append(lags, d)
 		}
 	}
-	own, other := &o.longest[0], &o.longest[1]
-	if other.peer == latest.peer || (own.peer != latest.peer && own.age > other.age) {
-		own, other = other, own
+	peers := ls.others()
+	many := max(peers/4+1, min(2, peers))
+	if len(lags) < many {
+		return 0
 	}
-	if latest.age >= own.age {
-		*own = latest
-	}
-	return other.age
+	slices.Sort(lags)
+	return lags[len(lags)-many]
 }
 
 // displaces reports whether a further message of some size would push one out of the buffer that is owed. Large

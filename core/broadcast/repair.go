@@ -23,7 +23,6 @@ type repairs struct {
 	due       member.Time // when the first of these origins is due
 	chunksDue member.Time // when to ask for chunks of the first unfinished broadcast
 	backlog   backlog
-	glutted   effect.Timer // no pulls are sent; see onAnswer
 
 	runs    []byte    // scratch
 	sources []*link   // scratch
@@ -45,6 +44,7 @@ type repair struct {
 	tries    int          // pulls in a row without any broadcast
 	live     member.Time  // when the origin was last found live; see awaits
 	offer    effect.Timer // the origin has lately said that it keeps them
+	glutted  effect.Timer // no pulls are sent; see onAnswer
 	reminded effect.Timer // see remind
 	noRoom   bool         // the last new broadcast in chunks was refused, since there was no room
 
@@ -146,7 +146,7 @@ func (rp *repairs) tickOrigin(now member.Time, o *origin) {
 		r.due = max(r.marks[0].at.Add(delay), now.Add(time.Millisecond))
 	case now < r.retry:
 		r.due = r.retry
-	case rp.glutted.Running(now), r.noRoom && rp.intake.crowded(), rp.intake.digests.joining && rp.intake.digests.awaitsBaseline(now):
+	case r.glutted.Running(now), r.noRoom && rp.intake.crowded(), rp.intake.digests.joining && rp.intake.digests.awaitsBaseline(now):
 		r.due = now.Add(delay)
 	case !rp.cfg.Congestion.Spend(now, congestion.Repair):
 		r.due = now.Add(delay)
@@ -296,7 +296,10 @@ func (rp *repairs) tickChunks(now member.Time) {
 		if !b.parts.overtaken {
 			b.parts.until = rp.backlog.until
 		}
-		b.parts.due = max(b.parts.due, b.parts.until, rp.glutted.End())
+		b.parts.due = max(b.parts.due, b.parts.until)
+		if r := b.origin.repair; r != nil {
+			b.parts.due = max(b.parts.due, r.glutted.End())
+		}
 		if now >= b.parts.due {
 			rp.pullChunks(now, b)
 		}

@@ -75,8 +75,9 @@ const small = -1
 // others.
 type window struct {
 	*common
-	count   int   // of broadcasts
-	own     queue // broadcasts of this node, which are evicted last
+	links   *links // for their lags; see owed.go
+	count   int    // of broadcasts
+	own     queue  // broadcasts of this node, which are evicted last
 	others  queue
 	bytes   int
 	free    []*broadcast
@@ -296,6 +297,6 @@ func (w *window) shrink() bool {
 	if w.count > 0 || unused {
 		return false
 	}
-	*w = window{common: w.common, awaited: w.awaited}
+	*w = window{common: w.common, links: w.links, awaited: w.awaited}
 	return true
 }
