@@ -277,7 +277,7 @@ func TestWritersCloseMoreEpochsOnceTheVectorIsLong(t *testing.T) {
 		r.restart(0)
 	}
 	n := r.nodes[0]
-	for _, c := range []struct{ others, want int }{{0, 5}, {openMany, 1 + 1}} { // one ended epoch, and the past
+	for _, c := range []struct{ others, want int }{{0, 5}, {openMany - 3, 3 + 1}, {openMany, 1 + 1}} { // ended epochs, and the past
 		for epoch := range c.others {
 			n.context.learn(n.context.originOf(member.NodeID{9}, member.Epoch(1+epoch)), wire.Run{To: 1})
 		}

@@ -16,8 +16,8 @@ import (
 // node made in epoch 5. The past is sent like any other origin, but only to peers that have the
 // remaining writes of those epochs.
 
-// openMany is how many open origins a vector has before writers close all but their last ended epoch.
-// A frame holds about 55,000.
+// openMany is how many open origins a vector has before writers close as many epochs as it has too many.
+// Each keeps its last ended one. A frame holds about 55,000.
 const openMany = 20_000
 
 // closeOldEpochs closes the ended epochs of this node, but for the last Limits.Epochs. The caller has
@@ -27,8 +27,9 @@ func (c *context) closeOldEpochs(present member.Epoch) {
 		return !o.isOpen() || o.epoch >= present
 	})
 	keep := c.cfg.Limits.Epochs
-	if len(ended) > 1 && c.countOpen() > openMany {
-		keep = 1
+	if len(ended) > 1 {
+		excess := c.countOpen() - openMany
+		keep = min(keep, max(len(ended)-excess, 1))
 	}
 	if len(ended) > keep {
 		c.learn(c.originOf(c.cfg.ID, wire.PastEpoch), wire.Run{To: uint64(ended[len(ended)-keep-1].epoch)})
