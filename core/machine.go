@@ -225,8 +225,6 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Clock:
 		m.writes.OnPause() // the monotonic clock may have stood still
 		m.clocks.Set(now, in.Wall)
-		m.swim.SetWall(now, in.Wall)
-		m.control.SetWall(now, in.Wall)
 	case PrepareLeave:
 		m.control.OnLeave(now)
 		m.messages.Flush(now)
@@ -305,4 +303,11 @@ func (m *Machine) erase(now Time, in *Erase) (wire.Dot, error) {
 		return m.facts.EraseAnyway(now, in.Key)
 	}
 	return m.facts.Erase(now, in.Key)
+}
+
+// setWall gives the time of the cluster to the parts that date writes, or take turns with other members.
+func (m *Machine) setWall(now Time, wall int64) {
+	m.facts.SetWall(now, wall)
+	m.swim.SetWall(now, wall)
+	m.control.SetWall(now, wall)
 }

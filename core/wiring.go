@@ -128,7 +128,7 @@ func (m *Machine) startParts(now Time, seq wire.Seq) {
 	m.loader = loading.New(loading.Config{
 		Node: forLoading{m}, ID: cfg.ID, Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Ledger: m.ledger, Search: &m.search, Out: out,
 	})
-	m.clocks = clocks.New(clocks.Config{Swim: m.swim, Out: out, Wall: cfg.Wall, Apply: m.facts.SetWall})
+	m.clocks = clocks.New(clocks.Config{Swim: m.swim, Out: out, Wall: cfg.Wall, Apply: m.setWall})
 	m.writes = writes.New(now, writes.Config{
 		Node: forWrites{m}, Swim: m.swim, Facts: m.facts, Metadata: m.metadata, Broadcast: m.broadcastConfig(),
 	})

@@ -130,3 +130,24 @@ func TestMoveAndRollback(t *testing.T) {
 		t.Errorf("epoch %d after the node learnt of its earlier epochs, want more than 3", e)
 	}
 }
+
+func TestWrongClocksLeaveNoMemberWithoutProbes(t *testing.T) {
+	const nodes = 15
+	var longest time.Duration
+	probed := make(map[member.NodeID]time.Duration)
+	c := newCluster(t, Options{Nodes: nodes, Seed: 1, Observe: func(_ int, now time.Duration, e *core.Event) {
+		if e.Kind == effect.ProbeAcked {
+			longest, probed[e.ID] = max(longest, now-probed[e.ID]), now
+		}
+	}})
+	c.StartAll(0)
+	for i := range nodes {
+		c.Skew(i, time.Duration(i*i*3)*time.Second)
+	}
+	c.Run(time.Minute)
+	longest = 0
+	c.Run(30 * time.Second)
+	if longest == 0 || longest > 1300*time.Millisecond {
+		t.Errorf("a member was not probed for %v", longest)
+	}
+}

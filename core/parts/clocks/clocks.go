@@ -23,7 +23,7 @@ type Config struct {
 	Swim *swim.Machine
 	Out  *effect.Out
 	Wall int64 // the wall clock of this node at its time 0, in nanoseconds since 1970
-	// Apply sets the wall clock that shared facts use.
+	// Apply sets the wall clock that shared facts, probes and drains use.
 	Apply func(now member.Time, wall int64)
 }
 
