@@ -19,7 +19,7 @@ type gossip struct {
 
 	rumors   rumor.Queue
 	rest     effect.Timer // before the next push
-	urgent   int          // how many more pushes are
+	urgent   int          // the number of urgent pushes that are left
 	contacts []effect.Contact
 }
 

@@ -48,7 +48,7 @@ type Router struct {
 	due   member.Time // no path is due before
 
 	fallback fallback
-	timedOut bool // some dial has failed without a refusal
+	timedOut effect.Timer // runs after a dial has failed without a refusal
 
 	queued  int    // bytes in all tunnels
 	dropped uint64 // frames that no tunnel has carried
@@ -232,7 +232,9 @@ func (r *Router) Knock(now member.Time, id member.NodeID, whole bool) {
 
 // Unreachable tells the router that no stream to an address could be opened.
 func (r *Router) Unreachable(now member.Time, addr netip.AddrPort, refused bool) {
-	r.timedOut = r.timedOut || !refused
+	if !refused {
+		r.timedOut.Start(now, timedOutFor)
+	}
 	for _, p := range r.paths {
 		if at, _, _ := r.cfg.Members.Reach(p.peer); at == addr {
 			p.onDialFailed(now)

@@ -1,12 +1,17 @@
 package route
 
 import (
+	"time"
+
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // A path that loses large packets stalls TCP, and frames then take a tunnel. Without UDP there is none, and a stall would show only
 // when the peer is nearly declared dead. So a connection that stands in for datagrams has packets of their size from its start.
+
+// timedOutFor outlasts the pause between two attempts to join.
+const timedOutFor = 5 * time.Minute
 
 // chooseSegments decides whether a frame asks for a connection with small segments. The failure detector has already asked for one if its
 // datagram got no answer.
@@ -15,7 +20,7 @@ func (r *Router) chooseSegments(now member.Time, s *effect.Send) {
 	if p == nil {
 		_, state, known := r.cfg.Members.Reach(s.To)
 		untested := !known || state.Gone() // as the contact of a join is
-		s.Small = s.Small || r.fallback.total || (untested && r.timedOut)
+		s.Small = s.Small || r.fallback.total || (untested && r.timedOut.Running(now))
 		return
 	}
 	if p.tunnels() && now.Sub(p.datagram.answered) < r.cfg.Period { // an answer would end a tunnel that works

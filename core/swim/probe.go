@@ -241,7 +241,7 @@ func (pr *prober) onPause(now member.Time) {
 	if pr.probe.waiting() {
 		pr.judge.watch(now, pr.probe.target)
 	}
-	again := pr.probe.stage == idle && pr.answers.resumed != 0 // a node that runs only for moments would never probe
+	again := pr.probe.stage == idle && pr.answers.resumed != 0 // no probe has begun since the last pause, and none might ever
 	pr.probe, pr.knocked = probe{}, probe{}
 	pr.next = now
 	if !again {

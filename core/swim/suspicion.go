@@ -385,6 +385,7 @@ func (j *judge) deadline() member.Time {
 // onPause puts off all verdicts for as long as this node did not run, and a little longer: a
 // refutation that has come meanwhile may still be unread.
 func (j *judge) onPause(now member.Time, gap time.Duration) {
+	j.pauseWatches()
 	j.rollCall = rollCall{}
 	for _, e := range j.suspects {
 		e.suspicion.next = max(e.suspicion.next.Add(gap), now.Add(j.cfg.Timing.ProbeTimeout))

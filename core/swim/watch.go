@@ -133,7 +133,7 @@ func (j *judge) endRound(now member.Time, w *watch) {
 	w.rounds++
 	switch {
 	case w.rounds < accuseRounds:
-	case e.state == member.Suspect, w.rounds >= aloneRounds:
+	case e.state == member.Suspect, w.rounds >= aloneRounds && j.mayJudgeAlone(now):
 		w.public++
 		j.accept(now, e, j.table.self.ID())
 	case !slices.Contains(e.suspicion.accusers, j.table.self.ID()):
@@ -154,7 +154,21 @@ func (j *judge) hadTimeToRefute(now member.Time, w *watch) bool {
 	if j.corroborated(w.target) {
 		return w.public >= refuteRounds && suspected >= t.Suspicion
 	}
-	return w.public >= aloneRounds && suspected >= t.SuspicionMax
+	return w.public >= aloneRounds && suspected >= t.SuspicionMax && j.mayJudgeAlone(now)
+}
+
+func (j *judge) mayJudgeAlone(now member.Time) bool {
+	return j.cfg.Congestion.State(now) != congestion.Overloaded
+}
+
+// pauseWatches makes a round that may end in a verdict wait for a new answer, since a refutation may be unread.
+func (j *judge) pauseWatches() {
+	for _, w := range j.watches {
+		if w.answered && w.public >= refuteRounds-1 {
+			w.answered = false
+			w.seq = j.send.seq
+		}
+	}
 }
 
 func (j *judge) beginRound(now member.Time, w *watch) {

@@ -260,7 +260,7 @@ func (l *link) nextFrames() (f outFrame, count int) {
 	f, count = l.queue.popRun()
 	l.unanswered = false
 	l.touch()
-	if l.asked {
+	if l.asked && f.size() > reportedMin {
 		l.wroteSlow = l.used
 	}
 	if l.dialled && f.size() > chunkSize {
