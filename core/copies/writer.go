@@ -106,6 +106,8 @@ const (
 	doublingsMax = 4
 	// The path to a member is tested when it is late so many times. Once is common for a busy disk.
 	doubtAfter = 2
+	// Loss rarely makes it late helperAfter times, so it is then also asked through another member.
+	helperAfter = 4
 )
 
 // Add begins a wait. The writer keeps it until its Outcome is set, or it is removed.
@@ -274,7 +276,7 @@ func (w *Writer) repeat(now member.Time, id member.NodeID, h holding) {
 	if w.cfg.Congestion.Spend(now, congestion.Retry) {
 		w.request(id, h.asked)
 	}
-	if h.late >= doubtAfter && !w.cfg.Cut(id) && w.cfg.Congestion.Spend(now, congestion.Retry) { // the test of the path takes longer
+	if h.late >= helperAfter && !w.cfg.Cut(id) && w.cfg.Congestion.Spend(now, congestion.Retry) { // the test of the path takes longer
 		w.requestThrough(w.helperFor(id), id, h.asked)
 	}
 }
