@@ -39,7 +39,7 @@ func (tr *tree) onAck(now member.Time, l *link, a *wire.RelayAck) {
 	for run := (wire.AckRun{}); a.Next(&run); {
 		tr.cfg.Congestion.OnAcked(now, l.peer.ID, lane.delivery(a.Lane, &run))
 		// The ack of a piece that was given up, or a second one, shows that the peer is late and has lost nothing.
-		if sent := lane.lastClosed(&run); sent != 0 && a.Lane != wire.LaneBulk && tr.cfg.Timing.AckDelay == 0 {
+		if sent := lane.lastClosed(&run); sent != 0 && a.Lane != wire.LaneBulk && tr.cfg.Timing.AckDelay == 0 && !tr.links.isStraggler(l, lane, sent) {
 			tr.cfg.Congestion.MeasureRepeated(now, l.peer.ID, sent)
 		}
 		from, to := lane.clip(run.First, run.Length)

@@ -67,11 +67,18 @@ func (ls *links) measure(now member.Time, l *link, which wire.Lane, p *piece) {
 		if !ackLost {
 			l.lanes[which].rtt.Add(now.Sub(p.first))
 		}
+	case ls.isStraggler(l, &l.lanes[which], p.first):
 	case p.tries == 1:
 		control.Measure(now, l.peer.ID, p.sent)
 	default:
 		control.MeasureCopies(now, l.peer.ID, p.first, p.sent)
 	}
+}
+
+// isStraggler reports whether the ack for a piece that was sent at a time has waited in a TCP fallback, while datagrams have overtaken
+// it. Its delay is then that of a lost segment, and would stretch the timeouts of a path that is quick again.
+func (ls *links) isStraggler(l *link, lane *lane, sent member.Time) bool {
+	return lane.latest > sent && ls.cfg.Congestion.Detoured(l.peer.ID, ls.now) && ls.now.Sub(sent) >= bulkTimeoutMin
 }
 
 // restartBulk treats the messages to a peer that it has not acknowledged as just sent. Its pause says nothing about the
