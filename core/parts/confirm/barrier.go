@@ -9,7 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// Barrier is a read barrier: it waits until readers here see the writes that each live member has sent so far. It is
+// Barrier is a read barrier: it waits until readers here see the writes that each live member has made so far. It is
 // the reverse of a [Wait], and takes one query. A member of 0.5 or 0.6 names no writes, so it proves only that it is in reach.
 type Barrier struct {
 	// Then is called once, in this step or a later one. It must not step the machine.

@@ -153,7 +153,7 @@ func (q *inquiry) onQuestion(now member.Time, e *effect.Event) {
 		return
 	}
 	if v.Want { // a [Barrier], which fails if the answer has no room
-		_ = q.broadcasts.Answer(now, e.ID, e.Epoch, e.Seq, q.facts.AppendOwn(nil, q.coverage.lastAdmitted()))
+		_ = q.broadcasts.Answer(now, e.ID, e.Epoch, e.Seq, q.facts.AppendOwn(nil, q.coverage.lastWrite()))
 		return
 	}
 	if len(q.open) == questionsMax {
