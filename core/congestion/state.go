@@ -23,7 +23,7 @@ const (
 	Congested
 	// Overloaded lets no suspicion run out, since the link may lose the refutation.
 	Overloaded
-	// Starved rests the failure detector, since answers may be waiting for this node itself.
+	// Starved lets no timeout accuse a member, since answers may be waiting for this node itself.
 	Starved
 )
 

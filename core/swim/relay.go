@@ -59,7 +59,7 @@ const relaysPerAsker = 8
 // onPingReq probes a target for another member (SWIM section 3.1).
 func (rs *relays) onPingReq(now member.Time, from effect.Peer, req *wire.PingReq) {
 	e, known := rs.table.find(req.Target)
-	asWitness := known && req.Budget == rs.cfg.Timing.ProbePeriod
+	asWitness := known && req.Budget == rs.cfg.Timing.ProbePeriod.Truncate(time.Millisecond) // as on the wire
 	refuses := rs.payload.refuses
 	urgent := refuses != nil && refuses.ID() == req.Target
 	if urgent && rs.schedule.heardInBeat(now, refuses) {
