@@ -26,7 +26,7 @@ func (d *drawing) storage(limits Limits) {
 		d.s.Buggify = append(d.s.Buggify, recordsFew)
 	}
 	hasLastWords := slices.ContainsFunc(d.s.Workload, func(w Write) bool { return strings.HasPrefix(w.Key, lastWordsKey) })
-	if d.percent(40) && !hasLastWords { // their value would return; see the known gap of guarantee 2
+	if d.percent(40) && !hasLastWords { // their value would return; see guarantee 2
 		d.s.Buggify = append(d.s.Buggify, forgottenNone)
 		for i := range d.s.Workload {
 			d.s.Workload[i].Lease = false // a deleted one may return then, by an exception of guarantee 2

@@ -175,7 +175,7 @@ func (lv *liveness) hearsLastMessages() bool {
 		slot, inFlight, queued, _ := said.Backlog(lv.core)
 		lv.checker.Fail(check.L6, slot, "%d own messages and %d bytes are under way, long after all was said", inFlight, queued)
 	}
-	if !lv.s.buggified(windowLong) && lv.pass(window+5*time.Second) { // to wait for a long one would double the run
+	if !lv.s.buggified(windowLong) && lv.pass(lv.replaysLeft()+window+5*time.Second) { // to wait for a long one would double the run
 		for _, slot := range lv.core {
 			said.AtRest(slot)
 		}
@@ -306,4 +306,14 @@ func (lv *liveness) stepped(out *core.Output) {
 			lv.acked = e.Count
 		}
 	}
+}
+
+// replaysLeft returns for how long old packets may still come again. A replayed pull keeps messages as any other does.
+func (p *play) replaysLeft() (left time.Duration) {
+	for _, f := range p.s.Faults {
+		if f.Op == Replay {
+			left = max(left, time.Duration(f.At+f.For+f.Delay)-p.c.Now())
+		}
+	}
+	return left
 }
