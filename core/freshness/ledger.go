@@ -141,13 +141,15 @@ func (l *Ledger) proof(kind Kind) Proof {
 	return Proof{proven, l.cause}
 }
 
-// Answered notes that a peer has answered the ping that was sent at some time.
-func (l *Ledger) Answered(now member.Time, peer member.NodeID, asked member.Time) {
+// Answered notes that a peer has answered the ping that was sent at some time. After a long silence, that usually
+// means that all are back, and the next probe fails if not. A node whose probes are slowed down cannot wait for that.
+func (l *Ledger) Answered(now member.Time, peer member.NodeID, asked member.Time, slowed bool) {
 	if l.cfg.Census.OnAnswer(peer) {
 		l.OnMembers(now)
 	}
-	mostAreSilent := l.answered != 0 && now.Sub(l.answered) > l.periods(9)/4 && now.Sub(l.answered) < l.status.Grace // four pings in a row
-	if now.Sub(l.answered) > l.periods(awayPeriods) {
+	silence := now.Sub(l.answered)
+	mostAreSilent := l.answered != 0 && silence > l.periods(9)/4 && (silence < l.status.Grace || slowed) // four pings in a row
+	if silence > l.periods(awayPeriods) {
 		l.back = now
 	}
 	l.answered, l.sluggish = now, now.Sub(asked) >= l.cfg.Period/2

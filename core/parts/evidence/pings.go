@@ -89,7 +89,7 @@ func (c *Collector) OnAck(now member.Time, from effect.Peer, a *wire.Ack, with w
 	if from.Lane == effect.Datagram {
 		c.swim.Answered(now, from.ID, asOf)
 	}
-	c.ledger.Answered(now, from.ID, asOf)
+	c.ledger.Answered(now, from.ID, asOf, c.swim.Health() > 1)
 	theirs := with.Context
 	knowsThisNode := theirs != nil
 	var factsAsOf member.Time
