@@ -104,7 +104,28 @@ func (q *Queue) Deadline(now member.Time, n Node) member.Time {
 	if len(q.waiting) == 0 {
 		return member.Never
 	}
-	return [...]member.Time{congestion.ForAll: now, congestion.ForUrgent: q.urgent, congestion.ForNone: member.Never}[n.Room(now, q.smallest)]
+	switch n.Room(now, q.smallest) {
+	case congestion.ForAll:
+		return now
+	case congestion.ForUrgent:
+		return q.nextUrgent(now, n)
+	default:
+		return member.Never
+	}
+}
+
+// nextUrgent returns a time before which no call is urgent that has room. A large one may have none while small ones do.
+func (q *Queue) nextUrgent(now member.Time, n Node) member.Time {
+	if now < q.urgent {
+		return q.urgent
+	}
+	next := member.Never
+	for _, c := range q.waiting {
+		if at := c.urgentAt(); at < next && (now < at || n.Room(now, c.Size) != congestion.ForNone) {
+			next = at
+		}
+	}
+	return next
 }
 
 // Admit publishes the calls whose turn it is.
