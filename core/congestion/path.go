@@ -135,6 +135,9 @@ func (c *Control) noteShortest(now member.Time, p *path, took time.Duration) {
 		*r = recent{took, now}
 	}
 	r.shortest, p.shortest = min(r.shortest, took), min(p.shortest, took)
+	if c.backlogged(now) { // a longer route would not hold up the streams
+		r.since = now
+	}
 	ownQueue := c.limited(now) && c.queue.recovery.Running(now) // a short one runs empty while the window is small
 	if now.Sub(r.since) >= c.periods(recentPeriods) && !ownQueue && !c.LinkFull(now) {
 		p.shortest = max(p.shortest, min(r.shortest, c.cfg.Timeout))

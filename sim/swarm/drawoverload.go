@@ -19,6 +19,8 @@ const (
 	burstRoom = 4
 	// queueMin is the shortest queue of a bottleneck. It loses packets before any is late.
 	queueMin = 20 * time.Millisecond
+	// queueBytesMin is the least that a full link holds: four full packets. A shorter queue is a known limit.
+	queueBytesMin = 6000
 )
 
 // overloaded reports whether a seed draws an overload. It has dice of its own, which leave the other kinds as they are.
@@ -82,6 +84,9 @@ func (f *fleet) tooMuch(limit Fault) Duration {
 		fault.Op, fault.For = standstill, f.scale(time.Second, 20*time.Second)
 	case 2:
 		limit.At, limit.For, limit.Count = fault.At, fault.For, 20+f.below(100)
+		if limit.Op == bottleneck {
+			limit.Delay = max(limit.Delay, queueBytesMin*second/Duration(linkMin*f.s.Nodes))
+		}
 		fault = limit
 	case 3:
 		fault.Op, fault.Node = throttle, f.one(f.alive)
