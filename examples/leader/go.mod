@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20270101105450-6ea9a03e8bd7
+	github.com/hearsay-gossip/hearsay v0.0.0-20270101141853-0a8cc15c4b4c
 )
 
 require (
