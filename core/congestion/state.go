@@ -32,20 +32,24 @@ const recoveryPeriods = 30
 
 // State returns the present state.
 func (c *Control) State(now member.Time) State {
-	delayed := c.queue.delayed.Running(now)
 	switch {
 	case c.pause.unanswered(now), c.starved(now):
 		return Starved
-	case delayed && c.deficit.fresh.Running(now):
+	case c.IsOverloaded(now):
 		return Overloaded
 	case c.backlogged(now), c.halvings(now) >= congestedHalvings:
 		return Congested
-	case delayed:
+	case c.queue.delayed.Running(now):
 		return Delayed
 	case c.queue.recovery.Running(now), c.pause.lasts(now):
 		return Recovery
 	}
 	return Open
+}
+
+// IsOverloaded reports whether the condition of [Overloaded] holds, which [Starved] would hide.
+func (c *Control) IsOverloaded(now member.Time) bool {
+	return c.queue.delayed.Running(now) && c.deficit.fresh.Running(now)
 }
 
 // Rest returns the least pause between two comparisons of one kind. While a queue stands, most differences are writes

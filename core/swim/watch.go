@@ -158,7 +158,7 @@ func (j *judge) hadTimeToRefute(now member.Time, w *watch) bool {
 }
 
 func (j *judge) mayJudgeAlone(now member.Time) bool {
-	return j.cfg.Congestion.State(now) < congestion.Overloaded
+	return !j.cfg.Congestion.IsOverloaded(now)
 }
 
 // pauseWatches makes a round that may end in a verdict wait for a new answer, since a refutation may be unread.
