@@ -1,7 +1,10 @@
 package writes
 
 import (
+	"time"
+
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -76,7 +79,7 @@ func (w *Broadcaster) publishMetadata(now member.Time) {
 		}
 		b.content = wire.Append(b.content, state)
 	}
-	number, published := b.publish(now, w.broadcasts, w.pause())
+	number, published := b.publish(now, w.broadcasts, w.metadataPause(now))
 	if !published {
 		b.content = writes
 		return
@@ -86,6 +89,18 @@ func (w *Broadcaster) publishMetadata(now member.Time) {
 		store.Announce()
 	}
 	b.empty()
+}
+
+// congestedPauses is how many times longer the pause between two batches of metadata is on a full link.
+const congestedPauses = 8
+
+// metadataPause is pause for metadata, which has no window. Behind a short queue the time of acks hardly grows, so
+// its datagrams would keep the link from the streams. A longer pause leaves no backlog, since only the newest state travels.
+func (w *Broadcaster) metadataPause(now member.Time) time.Duration {
+	if w.control.State(now) < congestion.Congested {
+		return w.pause()
+	}
+	return min(congestedPauses*w.pause(), publishPauseMax)
 }
 
 // allNoticeGaps reports whether each member asks for the writes that it lacks before a range. Release 0.5, the last
