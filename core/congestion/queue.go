@@ -66,13 +66,15 @@ func (c *Control) onQueue(now member.Time, p *path) {
 	if persistent {
 		c.becomeDelayed(now)
 	}
-	switch {
-	case !c.deficit.verdict.Running(now):
-		c.grow(now)
-	case persistent:
+	switch verdict := c.deficit.verdict.Running(now); {
+	case verdict && persistent:
 		c.collapse(now)
-	default:
+	case verdict:
 		c.shrink(now)
+	case c.queuesForCPU(now):
+		c.trim(now)
+	default:
+		c.grow(now)
 	}
 	own := c.deficit.verdict.Running(now) || c.wasBacklogged(now)
 	if !own && q.lateFor(now) >= c.minRTTLifetime(q.least) {

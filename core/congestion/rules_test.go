@@ -486,3 +486,23 @@ func TestRulesOfThePace(t *testing.T) {
 		},
 	}.check(t)
 }
+
+func TestAQueueBeforeTheOwnCPUTrimsTheWindow(t *testing.T) {
+	rules{
+		"a busy sender keeps an eighth, and has no deficit": func(r *rig) bool {
+			r.OnWait(r.now, 900*ms)
+			r.flow(time.Second, phases(300*ms))
+			return r.share() == 512/8 && r.State(r.now) < Congested && r.Status(r.now).Fallbacks == 0
+		},
+		"waits that are too short for the delay leave it whole": func(r *rig) bool {
+			r.OnWait(r.now, 20*ms)
+			r.flow(time.Second, phases(300*ms))
+			return r.share() == 512
+		},
+		"a node that only probes keeps it whole": func(r *rig) bool {
+			r.OnWait(r.now, 900*ms)
+			r.probe(time.Second, 300*ms)
+			return r.share() == 512
+		},
+	}.check(t)
+}

@@ -42,6 +42,12 @@ func (c *Control) waited(now member.Time) time.Duration {
 // CPUDelay returns how long a round trip waits for CPUs if the peer is as busy as this node.
 func (c *Control) CPUDelay(now member.Time) time.Duration { return waitsInTrip * c.waited(now) }
 
+// queuesForCPU reports whether this node sends much while its own waits explain the standing queue. That is no longer route
+// and no foreign traffic, so more messages under way would only lengthen it, until the node starves.
+func (c *Control) queuesForCPU(now member.Time) bool {
+	return c.CPUDelay(now) >= c.queue.least && c.load.heavy.Running(now)
+}
+
 // QueueDelay returns how much longer than usual an answer may take without being lost: as long as a round trip waits if the
 // peer is as busy as this node, or as long as a link takes whose answers usually wait, if others use it at the same moment.
 func (c *Control) QueueDelay(now member.Time) time.Duration {

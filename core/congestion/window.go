@@ -41,6 +41,16 @@ func (c *Control) shrink(now member.Time) {
 	}
 }
 
+// trim is shrink without a deficit. It never makes the node Congested, and lets a window grow that does.
+func (c *Control) trim(now member.Time) {
+	if c.halvings(now) >= congestedHalvings {
+		c.grow(now)
+		return
+	}
+	c.shrink(now)
+	c.window.halvings = min(c.window.halvings, congestedHalvings-1)
+}
+
 // grow doubles the window as often as is due. Behind a short queue answers are prompt although it overflows, so after a
 // deficit the time does not count in which more is lost than the budget repeats.
 func (c *Control) grow(now member.Time) {
