@@ -134,16 +134,19 @@ func (in *intake) takeChunk(now member.Time, o *origin, b *broadcast, r *wire.Re
 	return b, true, true
 }
 
-// inTransit returns a broadcast that is not kept, and has only the chunk of a relay. A node without room still acknowledges
+// inTransit returns a broadcast that is not kept, and has only the body of a relay. A node without room still acknowledges
 // chunks and passes them on. Otherwise its silence would block their lanes, and members that are all full would wait for each other.
 func inTransit(now member.Time, o *origin, r *wire.Relay) *broadcast {
 	if !r.Delegate {
 		return nil
 	}
-	return &broadcast{
-		origin: o, seq: r.Seq, size: r.Size, chunked: true, hops: r.Hops, born: now.Add(-r.Age),
-		parts: &parts{transit: slices.Clone(r.Body)}, refs: 1, // so it is never reused
+	b := &broadcast{origin: o, seq: r.Seq, chunked: r.Chunked, hops: r.Hops, born: now.Add(-r.Age), refs: 1} // so it is never reused
+	if body := slices.Clone(r.Body); r.Chunked {
+		b.size, b.parts = r.Size, &parts{transit: body}
+	} else {
+		b.size, b.content, b.notice = len(body), body, r.Notice
 	}
+	return b
 }
 
 // crowded reports whether there is no room for another broadcast that comes in chunks. Unfinished

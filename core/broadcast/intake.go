@@ -66,11 +66,15 @@ func (in *intake) take(now member.Time, o *origin, r *wire.Relay, from *link) (b
 // takeLate gives Config.Take a message that may have been given up while it waited in a queue.
 func (in *intake) takeLate(now member.Time, o *origin, r *wire.Relay) {
 	var c wire.Content
-	whole := !r.Chunked || r.Size == len(r.Body)
-	if in.cfg.Take == nil || !whole || c.Decode(slices.Clone(r.Body)) != nil || c.Query || c.Ordered {
+	if !in.takesLate(r) || c.Decode(slices.Clone(r.Body)) != nil || c.Query || c.Ordered {
 		return
 	}
 	in.deliverContent(now, &broadcast{origin: o, seq: r.Seq, hops: r.Hops}, &c)
+}
+
+// takesLate reports whether a relay is of use although its broadcast was given up: it is whole, and may be taken twice.
+func (s *common) takesLate(r *wire.Relay) bool {
+	return s.cfg.Take != nil && (!r.Chunked || r.Size == len(r.Body))
 }
 
 // takeOwn stores a broadcast of this node.

@@ -47,6 +47,8 @@ type link struct {
 	lanes   [wire.LaneEnd]lane
 	out     *outbox // messages to this peer alone; nil if there are none (directs)
 
+	relayed [wire.LaneEnd]wire.Number // the newest relay of the peer on each lane
+
 	handed     uint64      // up to which handouts.total it has had its share of chunks (tree)
 	movesUntil member.Time // its stream makes progress, so a late chunk is still on its way
 	lag        lag         // (window)
@@ -64,6 +66,15 @@ type link struct {
 	listed  bool        // in links.listed
 	flushAt member.Time // while listed: when to flush it at the latest
 	unacked int         // bytes that have come since acks were last sent
+}
+
+// onRelay notes the number of a relay of the peer, and reports whether that is certainly its first copy.
+func (l *link) onRelay(which wire.Lane, n wire.Number) (first bool) {
+	first = l.relayed[which]-n >= piecesMax // it is newer, or of a new lane
+	if first {
+		l.relayed[which] = n
+	}
+	return first
 }
 
 // ackRun is a run of acks not yet sent.

@@ -307,8 +307,11 @@ func (m *Machine) onRelay(now member.Time, l *link, r *wire.Relay) {
 		return
 	}
 	m.links.ack(l, lane, r.Number, m.verdict(b, fresh, at))
-	if b != nil && r.Delegate {
+	switch first := l.onRelay(lane, r.Number); {
+	case r.Delegate && b != nil:
 		m.tree.serve(now, b, chunk, r.Span, at)
+	case r.Delegate && first:
+		m.tree.serveLate(now, o, r, chunk, at)
 	}
 }
 

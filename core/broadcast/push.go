@@ -98,6 +98,16 @@ func (tr *tree) serve(now member.Time, b *broadcast, chunk int, span wire.Span, 
 	tr.receipts.closePiece(now, t)
 }
 
+// serveLate is serve for a broadcast that this node has given up, or no longer keeps. The ack has made it the delegate all
+// the same, so nobody else serves the span, and the sender waits for the report. It passes on what takeLate can use.
+func (tr *tree) serveLate(now member.Time, o *origin, r *wire.Relay, chunk int, at arrival) {
+	if !tr.takesLate(r) {
+		tr.links.report(at, 0, 0)
+		return
+	}
+	tr.serve(now, inTransit(now, o, r), chunk, r.Span, at)
+}
+
 // servedMax bounds the spans that are remembered for one broadcast: enough for the chunks of a
 // large broadcast three times over. More come only if many members fail. A span that was forgotten
 // may be served twice, which only costs copies.
