@@ -37,8 +37,8 @@ const (
 // AddShared adds a write of a shared fact to the backlog. The next Publish sends what is due, so writes that are made
 // together arrive together. It always reports true, as [facts.Config.Broadcast].
 func (w *Broadcaster) AddShared(now member.Time, e *facts.Entry) bool {
-	if len(w.shared.backlog.entries) == 0 && !w.node.UnderWay() && len(w.node.Laggards()) == 0 {
-		w.shared.window.flights = w.shared.window.flights[:0] // all members have them, and only receipts were lost
+	if len(w.shared.backlog.entries) == 0 && w.allHaveSent() {
+		w.shared.window.flights = w.shared.window.flights[:0]
 	}
 	w.shared.backlog.add(e)
 	if w.Backlogged() {
@@ -47,6 +47,9 @@ func (w *Broadcaster) AddShared(now member.Time, e *facts.Entry) bool {
 	w.node.OnWrite(now, e.Dot().Seq, sizeOf(e))
 	return true
 }
+
+// allHaveSent reports whether all members have all writes that were sent. Flights then wait only for receipts that were lost.
+func (w *Broadcaster) allHaveSent() bool { return !w.node.UnderWay() && len(w.node.Laggards()) == 0 }
 
 // Hurry opens the window for good, since this node is about to leave. What it has not sent by then is lost.
 func (w *Broadcaster) Hurry() {
@@ -80,6 +83,13 @@ func (s *shared) onReceipt(now member.Time, e *effect.Event) {
 	}
 	s.stall.onReceipt(now, e, &s.window.trip)
 	s.blocked = false
+}
+
+// onAck takes a member's ack for any broadcast of this node. A batch that comes late is taken, but counts in no receipt.
+func (s *shared) onAck(now member.Time, broadcast uint64) {
+	if f := s.window.find(broadcast); f != nil && f.bytes > 0 && f.bytes <= wire.ChunkSize {
+		s.stall.progress = now
+	}
 }
 
 // publishShared publishes the batches that are due and have room.
@@ -212,6 +222,9 @@ func (w *Broadcaster) reviewBacklog(now member.Time) {
 	s := &w.shared
 	entries := s.backlog.entries
 	lasts := entries[0].Dot().Seq <= s.reviewed
+	if w.allHaveSent() {
+		s.window.endBatches(now)
+	}
 	w.overtake(now)
 	if !s.window.isWide(now) {
 		s.bypass.review(now, s.backlog.bytes)

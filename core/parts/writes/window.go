@@ -121,14 +121,30 @@ func (w *window) onSent(now member.Time, f flight) {
 	w.flights = append(w.flights, f)
 }
 
+// find returns the flight of a broadcast; nil if it has none.
+func (w *window) find(broadcast uint64) *flight {
+	if i := slices.IndexFunc(w.flights, func(f flight) bool { return f.broadcast == broadcast }); i >= 0 {
+		return &w.flights[i]
+	}
+	return nil
+}
+
+// endBatches lets the next tick end all flights but the probes.
+func (w *window) endBatches(now member.Time) {
+	for i := range w.flights {
+		if f := &w.flights[i]; f.bytes > 0 {
+			f.end.Hasten(now)
+		}
+	}
+}
+
 // onReceipt ends a flight that all members have. Once some have it, the rest get a multiple of that time, so
 // slow members do not hold up the writes for the others. It reports whether writes have arrived somewhere.
 func (w *window) onReceipt(now member.Time, e *effect.Event) (progress bool) {
-	i := slices.IndexFunc(w.flights, func(f flight) bool { return f.broadcast == e.Seq })
-	if i < 0 {
+	f := w.find(e.Seq)
+	if f == nil {
 		return false
 	}
-	f := &w.flights[i]
 	took := now.Sub(f.sent)
 	if f.bytes == 0 && e.Count > 1 && !f.arrived {
 		w.onProbe(took)
