@@ -131,7 +131,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	switch in := in.(type) {
 	case *Receive:
 		m.evidence.OnHeard()
-		m.control.OnWait(now, in.Waited)
+		m.control.OnPacketWait(now, in.Waited)
 		if in.From.Lane == Datagram {
 			m.control.OnDatagram(now)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 func TestADelegateServesABroadcastThatItHasGivenUp(t *testing.T) {
@@ -33,6 +34,18 @@ func TestADelegateServesABroadcastThatItHasGivenUp(t *testing.T) {
 		}
 		if copies := w.totals().Copies; copies > 2*nodes {
 			t.Errorf("%d bytes: %d copies have come, so a repeated relay was served again", size, copies)
+		}
+	}
+}
+
+func TestTheFirstCopyOfARelayIsKnownInAnyOrder(t *testing.T) {
+	var r relayed
+	for i, c := range []struct {
+		number wire.Number
+		first  bool
+	}{{9000, true}, {9000, false}, {9002, true}, {9001, true}, {9001, false}, {9100, true}, {9002, false}, {7, true}} {
+		if first := r.add(c.number); first != c.first {
+			t.Errorf("relay %d, with the number %d: first = %t", i, c.number, first)
 		}
 	}
 }

@@ -47,7 +47,7 @@ type link struct {
 	lanes   [wire.LaneEnd]lane
 	out     *outbox // messages to this peer alone; nil if there are none (directs)
 
-	relayed [wire.LaneEnd]wire.Number // the newest relay of the peer on each lane
+	relayed [wire.LaneEnd]relayed // by the peer
 
 	handed     uint64      // up to which handouts.total it has had its share of chunks (tree)
 	movesUntil member.Time // its stream makes progress, so a late chunk is still on its way
@@ -68,12 +68,20 @@ type link struct {
 	unacked int         // bytes that have come since acks were last sent
 }
 
-// onRelay notes the number of a relay of the peer, and reports whether that is certainly its first copy.
-func (l *link) onRelay(which wire.Lane, n wire.Number) (first bool) {
-	first = l.relayed[which]-n >= piecesMax // it is newer, or of a new lane
-	if first {
-		l.relayed[which] = n
+// relayed says which of the last 64 relays of a peer's lane have come.
+type relayed struct {
+	newest  wire.Number
+	missing uint64 // bit i is for the number newest-i
+}
+
+// add notes the number of a relay, and reports whether that is certainly its first copy.
+func (r *relayed) add(n wire.Number) (first bool) {
+	if r.newest-n >= piecesMax { // it is newer, or of a new lane
+		r.newest, r.missing = n, ^(^r.missing << (n - r.newest))
 	}
+	bit := uint64(1) << (r.newest - n)
+	first = r.missing&bit != 0
+	r.missing &^= bit
 	return first
 }
 

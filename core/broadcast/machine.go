@@ -307,7 +307,7 @@ func (m *Machine) onRelay(now member.Time, l *link, r *wire.Relay) {
 		return
 	}
 	m.links.ack(l, lane, r.Number, m.verdict(b, fresh, at))
-	switch first := l.onRelay(lane, r.Number); {
+	switch first := l.relayed[lane].add(r.Number); {
 	case r.Delegate && b != nil:
 		m.tree.serve(now, b, chunk, r.Span, at)
 	case r.Delegate && first:

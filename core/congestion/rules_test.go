@@ -488,21 +488,39 @@ func TestRulesOfThePace(t *testing.T) {
 }
 
 func TestAQueueBeforeTheOwnCPUTrimsTheWindow(t *testing.T) {
+	wait := func(r *rig, packets int) {
+		for range packets {
+			r.OnPacketWait(r.now, 150*ms)
+		}
+	}
 	rules{
 		"a busy sender keeps an eighth, and has no deficit": func(r *rig) bool {
-			r.OnWait(r.now, 900*ms)
+			wait(r, 100)
 			r.flow(time.Second, phases(300*ms))
 			return r.share() == 512/8 && r.State(r.now) < Congested && r.Status(r.now).Fallbacks == 0
 		},
-		"waits that are too short for the delay leave it whole": func(r *rig) bool {
-			r.OnWait(r.now, 20*ms)
+		"a short stall on a longer route leaves it whole": func(r *rig) bool {
+			wait(r, 10)
 			r.flow(time.Second, phases(300*ms))
 			return r.share() == 512
 		},
 		"a node that only probes keeps it whole": func(r *rig) bool {
-			r.OnWait(r.now, 900*ms)
+			wait(r, 100)
 			r.probe(time.Second, 300*ms)
 			return r.share() == 512
 		},
 	}.check(t)
+}
+
+func TestStarvationNeitherHidesNorImpliesAnOverload(t *testing.T) {
+	for _, full := range []bool{false, true} {
+		r := newRig()
+		if full {
+			r.overload()
+		}
+		r.OnPause(r.now)
+		if r.State(r.now) != Starved || r.IsOverloaded(r.now) != full {
+			t.Errorf("full link %t: state %d, IsOverloaded = %t", full, r.State(r.now), !full)
+		}
+	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // State is how far a node holds back. Each state also has the restrictions of those before it, so callers compare states.
-// The package comment has the transitions.
+// The exception is a verdict without a quorum, which only [Control.IsOverloaded] forbids. The package comment has the transitions.
 type State uint8
 
 // The states.

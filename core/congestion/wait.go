@@ -11,6 +11,7 @@ import (
 type wait struct {
 	longest time.Duration
 	at      member.Time
+	usual   time.Duration // the moving average for packets
 }
 
 const (
@@ -23,12 +24,18 @@ const (
 // OnWait notes for how long an input has waited for this node.
 func (c *Control) OnWait(now member.Time, waited time.Duration) {
 	if waited >= waitMin && waited >= c.waited(now) {
-		c.wait = wait{min(waited, c.cfg.Period), now}
+		c.wait.longest, c.wait.at = min(waited, c.cfg.Period), now
 	}
 	if waited >= waitMin && c.starved(now) { // this node reads less than arrives
 		c.onDeficit(now, waitsInTrip*c.waited(now))
 		c.collapse(now)
 	}
+}
+
+// OnPacketWait is OnWait for a packet that this node now handles.
+func (c *Control) OnPacketWait(now member.Time, waited time.Duration) {
+	c.wait.usual += (min(waited, c.cfg.Period) - c.wait.usual) / 32
+	c.OnWait(now, waited)
 }
 
 // waited returns the longest wait, halved for each period since.
@@ -42,10 +49,10 @@ func (c *Control) waited(now member.Time) time.Duration {
 // CPUDelay returns how long a round trip waits for CPUs if the peer is as busy as this node.
 func (c *Control) CPUDelay(now member.Time) time.Duration { return waitsInTrip * c.waited(now) }
 
-// queuesForCPU reports whether this node sends much while its own waits explain the standing queue. That is no longer route
-// and no foreign traffic, so more messages under way would only lengthen it, until the node starves.
+// queuesForCPU reports whether this node sends much while the usual wait of its packets explains the standing queue. Neither
+// a route nor foreign traffic is the cause then, so more messages under way would only lengthen it, until the node starves.
 func (c *Control) queuesForCPU(now member.Time) bool {
-	return c.CPUDelay(now) >= c.queue.least && c.load.heavy.Running(now)
+	return waitsInTrip*c.wait.usual >= c.queue.least && c.load.heavy.Running(now)
 }
 
 // QueueDelay returns how much longer than usual an answer may take without being lost: as long as a round trip waits if the

@@ -37,7 +37,7 @@ const (
 // AddShared adds a write of a shared fact to the backlog. The next Publish sends what is due, so writes that are made
 // together arrive together. It always reports true, as [facts.Config.Broadcast].
 func (w *Broadcaster) AddShared(now member.Time, e *facts.Entry) bool {
-	if len(w.shared.backlog.entries) == 0 && w.allHaveSent() {
+	if len(w.shared.backlog.entries) == 0 && w.allArrived() {
 		w.shared.window.flights = w.shared.window.flights[:0]
 	}
 	w.shared.backlog.add(e)
@@ -48,8 +48,8 @@ func (w *Broadcaster) AddShared(now member.Time, e *facts.Entry) bool {
 	return true
 }
 
-// allHaveSent reports whether all members have all writes that were sent. Flights then wait only for receipts that were lost.
-func (w *Broadcaster) allHaveSent() bool { return !w.node.UnderWay() && len(w.node.Laggards()) == 0 }
+// allArrived reports whether all members have all writes that were sent. Flights then wait only for receipts that were lost.
+func (w *Broadcaster) allArrived() bool { return !w.node.UnderWay() && len(w.node.Laggards()) == 0 }
 
 // Hurry opens the window for good, since this node is about to leave. What it has not sent by then is lost.
 func (w *Broadcaster) Hurry() {
@@ -222,8 +222,8 @@ func (w *Broadcaster) reviewBacklog(now member.Time) {
 	s := &w.shared
 	entries := s.backlog.entries
 	lasts := entries[0].Dot().Seq <= s.reviewed
-	if w.allHaveSent() {
-		s.window.endBatches(now)
+	if w.allArrived() && s.window.dropBatches() {
+		s.blocked, s.stall = false, stall{progress: now}
 	}
 	w.overtake(now)
 	if !s.window.isWide(now) {

@@ -129,13 +129,11 @@ func (w *window) find(broadcast uint64) *flight {
 	return nil
 }
 
-// endBatches lets the next tick end all flights but the probes.
-func (w *window) endBatches(now member.Time) {
-	for i := range w.flights {
-		if f := &w.flights[i]; f.bytes > 0 {
-			f.end.Hasten(now)
-		}
-	}
+// dropBatches forgets all flights but the probes, and reports whether there were any. Their time says nothing about the network.
+func (w *window) dropBatches() bool {
+	before := len(w.flights)
+	w.flights = slices.DeleteFunc(w.flights, func(f flight) bool { return f.bytes > 0 })
+	return len(w.flights) < before
 }
 
 // onReceipt ends a flight that all members have. Once some have it, the rest get a multiple of that time, so
