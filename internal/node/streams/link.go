@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+	"weak"
 
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
 	"github.com/hearsay-gossip/hearsay/internal/reuse"
@@ -68,7 +69,7 @@ func (l *link) open(conn *seal.Conn, raw net.Conn, began time.Time) bool {
 	}
 	l.conn, l.raw, l.peer, l.used = conn, raw, conn.Peer(), time.Now()
 	l.handshake = l.used.Sub(began)
-	l.timer = time.AfterFunc(l.idleAfter, l.expire)
+	l.timer = l.newTimer()
 	if !l.dialled {
 		s.links = append(s.links, l)
 	}
@@ -84,6 +85,17 @@ func (l *link) open(conn *seal.Conn, raw net.Conn, began time.Time) bool {
 	s.open++
 	l.startWriting()
 	return true
+}
+
+// newTimer returns a timer that calls expire. The runtime may keep a stopped timer until it would be due, so
+// it must not keep the buffers of a closed link alive.
+func (l *link) newTimer() *time.Timer {
+	ref := weak.Make(l)
+	return time.AfterFunc(l.idleAfter, func() {
+		if l := ref.Value(); l != nil {
+			l.expire()
+		}
+	})
 }
 
 // expire closes a link whose time is over, or lets it rest.
