@@ -8,6 +8,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
 
 // permission is what an endpoint asks of a token. The zero value refuses every request.
@@ -140,7 +141,24 @@ func needAliasTarget(who *caller, c *catalog.Catalog, d *catalog.Definition) err
 
 // mayChangeService needs write on the service that has the {id} of the path.
 func mayChangeService(r *http.Request) func(*catalog.Catalog) error {
-	return func(c *catalog.Catalog) error { return needOwnService(callerOf(r), c, r.PathValue("id")) }
+	return func(c *catalog.Catalog) error {
+		who, id := callerOf(r), r.PathValue("id")
+		if who == nil {
+			return nil
+		}
+		var name string
+		var found bool
+		services.Enter(c.Own, func(m *services.Machine) { // in one step, since its file may come or go
+			name, found = m.ParkedName(id)
+			if s, _, exists := m.OwnService(id); exists {
+				name, found = s.Name, true
+			}
+		})
+		if !found {
+			return nil
+		}
+		return who.need(acl.Service, acl.Write, name)
+	}
 }
 
 // mayChangeCheck needs write on the owner of the check that has the {id} of the path.

@@ -25,6 +25,9 @@ const reasonMax = 512
 // Maintain turns the maintenance mode of a service on or off, or that of the node for "".
 // Errors: [ErrUnknownService], [ErrFull].
 func (o *own) Maintain(serviceID string, on bool, reason string) error {
+	if !on && o.endParked(serviceID) {
+		return nil
+	}
 	d, err := o.maintenance(serviceID, reason)
 	if err != nil {
 		return err

@@ -245,8 +245,11 @@ func (o *own) onTimer(k *ownCheck) {
 	}
 }
 
-// Deregister removes a service with its checks. Error: [ErrUnknownService].
+// Deregister removes a service with its checks, or the maintenance mode that waits for it. Error: [ErrUnknownService].
 func (o *own) Deregister(id string) error {
+	if o.endParked(id) {
+		return nil
+	}
 	e, err := o.registry.service(id)
 	if err == nil {
 		o.deregister(e, "requested")

@@ -19,6 +19,7 @@ type standing struct {
 
 // parked is the maintenance mode of a service that no file defines at present.
 type parked struct {
+	Name       string     `json:"name"` // of the service
 	Definition Definition `json:"definition"`
 	Until      time.Time  `json:"until"`
 }
@@ -58,9 +59,30 @@ func (o *own) parkMaintenance(e *entry) {
 	id := e.service.ID
 	if k := e.checks[serviceMaintenance+id]; k != nil {
 		s := o.registry.standing[id]
-		s.Maintenance = &parked{k.definition, Earliest(k.reapAt(), o.now.Add(parkedMax))}
+		s.Maintenance = &parked{e.service.Name, k.definition, Earliest(k.reapAt(), o.now.Add(parkedMax))}
 		o.setStanding(id, s)
 	}
+}
+
+// ParkedName returns the name of an absent service whose maintenance mode waits for its file.
+func (o *own) ParkedName(id string) (name string, found bool) {
+	p := o.registry.standing[id].Maintenance
+	if p == nil || o.due(p.Until) {
+		return "", false
+	}
+	return p.Name, true
+}
+
+// endParked ends the maintenance mode of an absent service, and reports whether there was one.
+func (o *own) endParked(id string) bool {
+	if _, found := o.ParkedName(id); !found {
+		return false
+	}
+	s := o.registry.standing[id]
+	s.Maintenance = nil
+	o.setStanding(id, s)
+	o.note(Note{Kind: MaintenanceEnded, Service: id, Check: serviceMaintenance + id})
+	return true
 }
 
 // resumeMaintenance gives a service that has just been registered the maintenance mode that waits for it.
