@@ -2,6 +2,7 @@ package catchup
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -57,6 +58,10 @@ const (
 	// FactsAfter is how long a node looks for a source before it shows its own facts.
 	FactsAfter = 5 * time.Second
 
+	// quickSync is how long a lone node that has joined a cluster goes on showing what it has, so that a small sync
+	// fails no DNS query. It is less than Node.Join waits, whose caller must not get a part of the cluster's data.
+	quickSync = 200 * time.Millisecond
+
 	// A node that knows fewer than askFew sources asks that many members for their state, every askMin at
 	// first. Members tell it when they become ready, so the pause may grow to retryMax.
 	askFew = 3
@@ -67,12 +72,14 @@ const (
 type Machine struct {
 	id       member.NodeID
 	hadPeers bool // in its last run
+	wasBlank bool // that run has left neither peers nor facts
 
 	phase   phase
 	saved   Saved
 	entered member.Time   // when the phase began
 	asked   member.Time   // when members were last asked for their state, or the phase began
 	pace    time.Duration // the least pause between questions: askMin, or as long as the join took
+	shows   member.Time   // when quickSync ends
 	company company
 	fetcher fetcher
 	search  bootstrap // while it is searching
@@ -102,13 +109,15 @@ type Past struct {
 }
 
 // New returns the machine of a node that has started at a time. A node without peers and facts has nothing of any
-// cluster, and so is new although it has run before.
+// cluster, and so is new although it has run before. If it had seeds, it may be all that is left of its cluster,
+// and is new only once it meets another node.
 func New(begun member.Time, id member.NodeID, past Past) *Machine {
 	saved := past.Saved.resolved(past.HasFacts)
-	if saved.State == Loaded && !past.HasPeers && !past.HasFacts && !saved.Bootstrapped {
+	isBlank := saved.State == Loaded && !past.HasPeers && !past.HasFacts
+	if isBlank && (saved.Seedless || !saved.Lineage.Known()) {
 		saved = Saved{}
 	}
-	return &Machine{id: id, hadPeers: past.HasPeers, phase: searching, saved: saved, entered: begun, asked: begun, pace: askMin}
+	return &Machine{id: id, hadPeers: past.HasPeers, wasBlank: isBlank, phase: searching, saved: saved, entered: begun, asked: begun, pace: askMin}
 }
 
 // Step decides. Call it when the sight may have changed, and at the [Machine.Deadline]. now must not go backwards.
@@ -127,6 +136,10 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 		}
 		m.enter(now, e)
 		d, e = m.work(now, s)
+	}
+	if why, waits := errors.AsType[Error](d.Err); waits && now < m.shows {
+		why.Shows = Everything
+		d.Err = why
 	}
 	if d.Ask > 0 {
 		m.asked = now
@@ -219,6 +232,9 @@ func (m *Machine) whileAlone(now member.Time, s *Sight) (d Decision, e event) {
 	case s.Others == 0:
 	case s.has(isChosenCluster), s.Facts == 0 && s.has(showsFacts):
 		m.saved = Saved{}
+		if s.has(func(o Member) bool { return o.Contact }) {
+			m.shows = now.Add(quickSync)
+		}
 		return d, reset
 	case s.Others == 1 && s.has(isBlankContact): // its record is all that it has
 		m.inherit(s, s.Members[0])
@@ -320,7 +336,7 @@ func (m *Machine) nextAsk() member.Time {
 
 // Deadline returns when a step may decide differently on the same sight.
 func (m *Machine) Deadline(now member.Time) member.Time {
-	timers := m.fetcher.deadlines()
+	timers := append(m.fetcher.deadlines(), m.shows)
 	if m.phase == searching {
 		timers = append(timers, m.entered.Add(FactsAfter), m.entered.Add(Patience), m.search.turn, m.search.led)
 	}
