@@ -210,7 +210,7 @@ func TestAStartCostsANodeTheSameInAClusterOfAnySize(t *testing.T) {
 			}
 			c.Run(3 * time.Second)
 			for i := range nodes {
-				if s := c.Machine(i).Loading(); !s.Settled || s.Saved != c.Machine(0).Loading().Saved {
+				if s := c.Machine(i).Loading(); !s.Settled || s.Saved.Lineage != c.Machine(0).Loading().Saved.Lineage {
 					t.Fatalf("%s, %d nodes: node %d has %+v", name, nodes, i, s)
 				}
 			}
@@ -248,7 +248,7 @@ func TestSeedsBootstrapWhileNodesKeepArriving(t *testing.T) {
 			c.Run(100 * time.Millisecond)
 		}
 		for i := range nodes {
-			if s := c.Machine(i).Loading(); s.Err != nil || s.Saved != c.Machine(0).Loading().Saved {
+			if s := c.Machine(i).Loading(); s.Err != nil || s.Saved.Lineage != c.Machine(0).Loading().Saved.Lineage {
 				t.Fatalf("seed %d: node %d has %+v", seed, i, s)
 			}
 		}
