@@ -1,0 +1,58 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/costs/cell"
+)
+
+// drawnPerWorse drawn cells may have one that is worse.
+const drawnPerWorse = 20
+
+// tradedFactor is how far a cost may rise in drawn cells, if a decision record has accepted its rise in the table.
+const tradedFactor = 2
+
+func (s *session) draw(seedText, countText, release string) error {
+	seed, badSeed := strconv.ParseUint(seedText, 0, 64)
+	count, badCount := strconv.ParseUint(countText, 10, 16)
+	if badSeed != nil || badCount != nil || count == 0 {
+		return errUsage
+	}
+	random := rand.New(rand.NewPCG(seed, 0))
+	s.cells = nil
+	for range count {
+		s.cells = append(s.cells, cell.Draw(random))
+	}
+	kept := s.table
+	s.table = newTable()
+	err := s.measure(release, func(name string, runs []result) { s.table.enter(name, runs, release) })
+	if err != nil {
+		return err
+	}
+	for k, e := range s.table.best {
+		if kept.traded(k) {
+			s.table.best[k] = entry{tradedFactor * e.median, tradedFactor * e.high, e.source}
+		}
+	}
+	worse, err := s.judge(release)
+	if err != nil {
+		return err
+	}
+	fmt.Printf("%d of %d drawn cells are worse than on %s\n", len(worse), count, release)
+	return tolerate(worse, len(s.cells))
+}
+
+// tolerate returns an error unless the worse ones among drawn cells are few, and only cost more.
+func tolerate(worse []finding, drawn int) error {
+	if slices.ContainsFunc(worse, func(f finding) bool { return f.wrong }) {
+		return errors.New("a drawn cell has wrong results")
+	}
+	if len(worse)*drawnPerWorse > drawn {
+		return fmt.Errorf("that is more than one in %d", drawnPerWorse)
+	}
+	return nil
+}
