@@ -31,7 +31,7 @@ func (s *session) check() error {
 
 // judge plays the cells on today's code, prints the worse ones as commands with a last argument, and returns them.
 func (s *session) judge(argument string) (worse []finding, err error) {
-	today, err := newPlayer(s.scratch, "")
+	today, err := s.player("")
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +156,7 @@ func (s *session) show(name string, commits []string) error {
 
 // measure plays all seeds of the cells on a commit, and passes their runs to use, one cell after the other.
 func (s *session) measure(commit string, use func(name string, runs []result)) error {
-	p, err := newPlayer(s.scratch, commit)
+	p, err := s.player(commit)
 	if err != nil {
 		return err
 	}

@@ -226,3 +226,31 @@ func TestTheCommitThatLoosensMustChangeTheDecision(t *testing.T) {
 		}
 	}
 }
+
+func TestADrawnCellMayMoveAOneTimeCostButNotAddOne(t *testing.T) {
+	checking := func(start, load float64) player {
+		return player(func(string, int) (result, error) {
+			return result{"stuck": 0, "start-signatures": start, "signatures": load}, nil
+		}).withStart()
+	}
+	all := recorded(checking(14, 2))
+	if fails(all, checking(6, 10)) {
+		t.Error("checks that have moved from the start to the load fail")
+	}
+	if !fails(all, checking(14, 10)) {
+		t.Error("additional checks pass")
+	}
+}
+
+func TestADrawnCellMayRefuseOnlyWhereTheReleaseWasLate(t *testing.T) {
+	refusing := func(calls, median float64) player {
+		return func(string, int) (result, error) { return result{"stuck": 0, "refused": calls, "p50-ms": median}, nil }
+	}
+	for median, want := range map[float64]bool{1500: true, 18000: false} {
+		all := recorded(refusing(0, median))
+		all.dropUnearned(example)
+		if got := fails(all, refusing(300, 100)); got != want {
+			t.Errorf("beside a median of %g ms, refusals fail: %t", median, got)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/costs/cell"
 )
@@ -23,13 +24,16 @@ func (s *session) draw(seedText, countText, release string) error {
 		return errUsage
 	}
 	random := rand.New(rand.NewPCG(seed, 0))
-	s.cells = nil
+	s.cells, s.drawn = nil, true
 	for range count {
 		s.cells = append(s.cells, cell.Draw(random))
 	}
 	kept := s.table
 	s.table = newTable()
-	err := s.measure(release, func(name string, runs []result) { s.table.enter(name, runs, release) })
+	err := s.measure(release, func(name string, runs []result) {
+		s.table.enter(name, runs, release)
+		s.table.dropUnearned(name)
+	})
 	if err != nil {
 		return err
 	}
@@ -44,6 +48,38 @@ func (s *session) draw(seedText, countText, release string) error {
 	}
 	fmt.Printf("%d of %d drawn cells are worse than on %s\n", len(worse), count, release)
 	return tolerate(worse, len(s.cells))
+}
+
+// withStart adds to some costs of the load those of the start. The first handshake with a peer, its certificate, and
+// the first save of a file are paid once. A wasteful start pays them early, and so makes the load look cheap.
+func (p player) withStart() player {
+	return func(name string, seed int) (result, error) {
+		r, err := p(name, seed)
+		for _, figure := range []string{"handshakes", "signatures", "fsyncs"} {
+			if _, measured := r[figure]; measured {
+				r[figure] += r["start-"+figure]
+			}
+		}
+		return r, err
+	}
+}
+
+// dropUnearned drops the records that a release has set in a cell by not doing its work.
+func (t *table) dropUnearned(name string) {
+	drop := func(figures ...string) {
+		for _, figure := range figures {
+			delete(t.best, key{name, figure})
+		}
+	}
+	reaches := func(figure string, limit time.Duration) bool {
+		return t.best[key{name, figure}].median >= float64(limit.Milliseconds())
+	}
+	if reaches("p50-ms", cell.CallDeadline) { // it has accepted more than it could send
+		drop("refused")
+	}
+	if reaches("notice-ms", cell.Patience) { // its probes have reached nobody
+		drop("datagrams", "kB", "handshakes", "signatures", "heap-kB")
+	}
 }
 
 // tolerate returns an error unless the worse ones among drawn cells are few, and only cost more.

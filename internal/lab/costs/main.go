@@ -85,6 +85,16 @@ type session struct {
 	table   *table
 	cells   []string // that the flags select
 	scratch string
+	drawn   bool // the cells are not those of the table
+}
+
+// player returns the player of a commit; "" means the working tree.
+func (s *session) player(commit string) (player, error) {
+	p, err := newPlayer(s.scratch, commit)
+	if s.drawn {
+		p = p.withStart()
+	}
+	return p, err
 }
 
 func newSession() (*session, error) {

@@ -14,9 +14,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
-// callDeadline is that of each call of Broadcast.
-const callDeadline = 2 * time.Second
-
 // busyDeliveries returns how many messages a second arrive in a busy cluster, at all nodes together. The bound keeps
 // large cells affordable.
 func busyDeliveries(c cell.Cell) float64 { return float64(min(40*(c.Nodes-1), 240)) }
@@ -72,7 +69,7 @@ func (r *run) startLoad(topic string, readers []*hearsay.Node) *load {
 }
 
 func (l *load) broadcast(node *hearsay.Node, _ int) {
-	ctx, cancel := context.WithTimeout(l.ctx, callDeadline)
+	ctx, cancel := context.WithTimeout(l.ctx, cell.CallDeadline)
 	defer cancel()
 	payload := make([]byte, l.cell.Payload)
 	stamp := uint64(time.Now().UnixNano())

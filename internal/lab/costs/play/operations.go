@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/costs/cell"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -63,7 +64,7 @@ func (r *run) operate() {
 	r.sleep(aftermath + rand.N(aftermath))
 	r.meter("", 1) // the next call overwrites these figures
 	load := r.startLoad("work", r.nodes[:len(r.nodes)-1])
-	r.sleep(callDeadline)
+	r.sleep(cell.CallDeadline)
 	ctx, cancel := context.WithTimeout(r.ctx, patience)
 	defer cancel()
 	began := time.Now()
