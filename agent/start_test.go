@@ -57,7 +57,7 @@ func TestAnAgentStartsWithABrokenFileAndKeepsWhatItDefinedLast(t *testing.T) {
 	write("web.hcl", `service { name = "web", token = "hush" `)
 	write("db.hcl", `service { name = "db" }`)
 	a := start(t, cfg)
-	if cause := a.sight().FilesFailure; idsOf(a) != "db web" || !strings.HasSuffix(cause, ": web.hcl") {
+	if cause := a.sight().FilesFailure; idsOf(a) != "db web _unread_file:db=critical" || !strings.HasSuffix(cause, ": web.hcl") {
 		t.Errorf("the services are %q, and the problem is %q", idsOf(a), cause)
 	}
 	write("web.hcl", `service { name = "www" }`)

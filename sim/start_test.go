@@ -83,46 +83,6 @@ func TestOfEqualSidesTheOneWithoutFactsWaits(t *testing.T) {
 	}
 }
 
-func TestNewNodesWithoutFactsWaitForTheLoneNodeThatTheyJoin(t *testing.T) {
-	const keys = 50
-	for _, tt := range []struct {
-		isNew, joins bool
-		own          int
-		waits        bool
-	}{{true, true, 0, true}, {false, true, 0, false}, {true, false, 0, false}, {true, true, 1, false}} {
-		c, pair := newCluster(t, Options{Nodes: 3, Seed: 1}), span(1, 3)
-		if tt.isNew {
-			startSide(c, span(0, 1), keys)
-			startSide(c, pair, tt.own)
-		} else {
-			startSide(c, pair, tt.own)
-			startSide(c, span(0, 1), keys)
-		}
-		if tt.joins {
-			c.joinAt(1, 0)
-		} else {
-			c.joinAt(0, 1)
-		}
-		for range 300 {
-			c.Run(100 * time.Millisecond)
-			for _, i := range pair {
-				lacks := c.Machine(i).SharedStats().Keys < keys
-				if lacks && c.isReady(i) == tt.waits {
-					t.Fatalf("%+v: at %v node %d lacks keys, and has %+v", tt, c.Now(), i, c.Machine(i).Loading())
-				}
-			}
-			if tt.waits && !c.isReady(0) {
-				t.Fatalf("at %v the lone node waits, too", c.Now())
-			}
-		}
-		for i := range 3 {
-			if s := c.Machine(i).Loading(); !s.Settled {
-				t.Errorf("%+v: in the end node %d has %+v", tt, i, s)
-			}
-		}
-	}
-}
-
 func TestTheSmallerSideGoesOnIfTheLargerOneStops(t *testing.T) {
 	c := newCluster(t, Options{Nodes: 5, Seed: 1})
 	startSide(c, span(0, 2), 0)

@@ -19,8 +19,7 @@
 //	yielding   no     done, lost                                                      synced
 //	                  stalled                                                         merging
 //
-// So only a newcomer or the smaller of two clusters waits; package loading weighs them.
-// In joining and yielding it waits at most
+// So only a newcomer or the smaller of two clusters waits. In joining and yielding it waits at most
 // Patience without progress. A node knows the state of a member only if it was told: unknown means not synced.
 //
 //   - machine.go: that table, and the work of each state;

@@ -23,12 +23,6 @@ func (l *Loader) weigh(now member.Time, p *peer) {
 		p.weight = catchup.Heavy
 		return
 	}
-	if l.joinsFounder(p.state) && p.weight < catchup.Heavy {
-		p.weight = catchup.Heavy
-		if p.state.Kind == wire.SyncContact {
-			l.forward(p)
-		}
-	}
 	if !l.machine.IsApart(&r) {
 		return
 	}
@@ -58,22 +52,6 @@ func (l *Loader) weigh(now member.Time, p *peer) {
 		p.state.Size = size
 		l.forward(p)
 	}
-}
-
-// joinsFounder reports whether this node's cluster is the newcomer beside a lone node: it is small, has no facts, began
-// later, and one of its members has asked that node for a join. No visitor can bring that about.
-func (l *Loader) joinsFounder(s *wire.SyncState) bool {
-	isChosen := s.Kind == wire.SyncContact || s.Kind == wire.SyncForwarded
-	if !isChosen || !s.Lone || s.Facts == 0 || !l.machine.HasSynced() {
-		return false
-	}
-	return l.factsHash() == 0 && l.size.get() <= forwardShare && l.isOlder(reportOf(s).Lineage)
-}
-
-// mayBeFounderOf is the other side of joinsFounder. The lone node finishes its fetch from that member although it turns
-// unready. Otherwise it would later take its own facts there for those of a cluster that restarts, and wait for them.
-func (l *Loader) mayBeFounderOf(r *catchup.Report) bool {
-	return l.report.Lone && l.report.Ready && r.Ready && !r.Lone && r.Facts == 0
 }
 
 // forward tells the members of the first member of another cluster. They hear of it before they list that cluster's

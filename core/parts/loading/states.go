@@ -108,7 +108,7 @@ func (l *Loader) OnState(now member.Time, from effect.Peer, s *wire.SyncState) {
 // keep stores a state that may change a decision.
 func (l *Loader) keep(now member.Time, from effect.Peer, s *wire.SyncState) {
 	o := catchup.Member{Report: reportOf(s), Contact: s.Kind == wire.SyncContact}
-	o.Wanted = (o.Contact && l.machine.Wants(&o.Report)) || l.joinsFounder(s) || l.mayBeFounderOf(&o.Report)
+	o.Wanted = o.Contact && l.machine.Wants(&o.Report)
 	if l.peers.byID[from.ID] == nil {
 		isUseless := l.status.Settled && !o.Wanted && !l.machine.Lacks(&o.Report)
 		if isUseless || len(l.peers.all) >= l.swim.Len()+strangersMax {

@@ -10,15 +10,13 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/hinge"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
 // Parse reads the content of a file. It returns the warnings of a broken one, too.
 func Parse(path string, content []byte, strict bool) (File, []definition.Warning) {
 	says, err := hinge.Open(definition.File{}).Read(path, content, strict)
 	if err != nil {
-		err = errors.New(path + ": " + strings.ReplaceAll(err.Error(), "\n", "\n"+path+": "))
-		return File{Path: path, Err: err, checkless: !mayDefineCheck(content)}, says.Warnings
+		return File{Path: path, Err: errors.New(path + ": " + strings.ReplaceAll(err.Error(), "\n", "\n"+path+": "))}, says.Warnings
 	}
 	says.Settings = nil // they may hold secrets
 	return File{Path: path, Says: &says}, slices.DeleteFunc(slices.Clone(says.Warnings), func(w definition.Warning) bool {
@@ -27,12 +25,6 @@ func Parse(path string, content []byte, strict bool) (File, []definition.Warning
 			return w.Repeats && at != nil && at.Line == w.Line && at.Column == w.Column
 		})
 	})
-}
-
-// mayDefineCheck reports false only for a text that has no key of a check, wherever its braces and quotes belong.
-func mayDefineCheck(content []byte) bool {
-	text, err := plaintext.Decode(content)
-	return err != nil || len(content) > definition.FileMax || strings.Contains(strings.ToLower(text), "check")
 }
 
 // Apply carries out the [Plan] for a machine, within its present step. What finds no room is a further mistake.

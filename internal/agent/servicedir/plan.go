@@ -26,8 +26,6 @@ type File struct {
 	Path string
 	Says *definition.File
 	Err  error // why it cannot be read
-
-	checkless bool // it has an Err, but its text shows that it defines no check
 }
 
 // Mistake is the reason why a definition is not in force.
@@ -108,9 +106,7 @@ func (p *planner) read(files []File) {
 		}
 		if f.Says == nil {
 			p.unread[f.Path] = holdFor(f.Path, "Unread file of checks", "cannot be read, and may define a check")
-			if !f.checkless || p.Strict || p.hadChecks(f.Path) {
-				p.doubt = cmp.Or(p.doubt, p.unread[f.Path])
-			}
+			p.doubt = cmp.Or(p.doubt, p.unread[f.Path])
 			continue
 		}
 		readable = append(readable, f.Says)
@@ -136,17 +132,6 @@ func (p *planner) read(files []File) {
 		add(p.Set.Services[i].Checks)
 	}
 	add(p.Set.Checks)
-}
-
-// hadChecks reports whether a file has given checks to services of other files, and so may have been cut short before them.
-func (p *planner) hadChecks(path string) bool {
-	isOfFile := func(k services.Definition) bool { return k.Source == path }
-	for _, was := range p.last {
-		if was.Source != path && slices.ContainsFunc(was.Checks, isOfFile) {
-			return true
-		}
-	}
-	return false
 }
 
 // planServices takes the services of the readable files, and the last definitions of the others.

@@ -82,15 +82,15 @@ func TestEachRegistrationGetsTheChecksOfFiles(t *testing.T) {
 
 func TestRegistrationsAreHeldOnlyIfTheFilesWereNeverValid(t *testing.T) {
 	h := newHost(t)
-	h.edit("up.hcl", "check {", false, "")
+	h.edit("up.hcl", "{", false, "")
 	for _, id := range []string{"db", "web", "web"} {
 		h.register(id)
 	}
 	h.did(h.m.RegisterCheck(services.Definition{Name: "own", ServiceID: "db", TTL: time.Hour}))
 	h.restart()
-	h.edit("up.hcl", "check {", false, "db:0[own] web:0[_unread_file]")
+	h.edit("up.hcl", "{", false, "db:0[own] web:0[_unread_file]")
 	h.edit("up.hcl", "", true, "db:0[own] web:0[]")
-	h.edit("up.hcl", "check {", false, "db:0[own] web:0[]")
+	h.edit("up.hcl", "{", false, "db:0[own] web:0[]")
 	h.register("api")
 	h.want("api:0[] db:0[own] web:0[]")
 }
@@ -219,20 +219,6 @@ func TestStrictChecksCountACheckUnderAnyUnknownKeyAsFailed(t *testing.T) {
 	h.edit("web.hcl", web+`chek { name = "disk" }`, true, "web:0[_misspelt_key]")
 	h.edit("web.hcl", `service { name = "web", health_check { `+probe+` } }`, true, "web:0[_misspelt_key]")
 	h.edit("web.hcl", web+`ports { http = 8500 }`, true, "web:0[]")
-}
-
-func TestABrokenFileWithoutAnyCheckHoldsNothingBack(t *testing.T) {
-	const offered, held = "app:0[] web:0[]", "app:0[_unread_file] web:0[_unread_file]"
-	for text, want := range map[string]string{
-		`{"service":`: offered, `service { port = 80 }`: offered,
-		`{"Checks": [`: held, "\xff\xfec\x00h\x00e\x00c\x00k\x00{\x00": held,
-	} {
-		h := newHost(t)
-		h.files["web.hcl"] = web
-		h.edit("bad.json", text, false, strings.Fields(want)[1])
-		h.register("app")
-		h.want(want)
-	}
 }
 
 func TestMaintenanceCanBeEndedWhileItsFileIsMissing(t *testing.T) {
