@@ -168,7 +168,7 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 		unanswered(now, l.peer.ID)
 	}
 	hopeless := p.tries >= controlTries
-	if p.kind == relayPiece {
+	if p.kind == relayPiece && !tr.links.isLostBesideChunks(l, which, p) {
 		hopeless = p.tries > leafTries || p.tries == leafTries && now.Sub(p.first) >= leafPatience
 	}
 	gone := tr.livePeer(l.peer.ID) == nil

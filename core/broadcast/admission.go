@@ -10,18 +10,25 @@ import (
 // Room returns which publishers may send a message of some size now. Those that cannot wait are the only exception.
 func (ts *turns) Room(now member.Time, size int) congestion.Room {
 	window := ts.cfg.Congestion.Window(now, smallWindow)
+	isLarge, ahead := ts.isLarge(size), &ts.receipts.own
+	if !isLarge { // it overtakes what waits in the streams
+		ahead = &ts.receipts.ownSmall
+	}
 	switch {
 	case ts.links.window.displaces(size):
 		return congestion.ForNone
-	case size > ts.cfg.PayloadMax && (ts.chunksWait(now, window) || ts.receipts.exceedsAllowance(now)):
+	case isLarge && (ts.chunksWait(now, window) || ts.receipts.exceedsAllowance(now)):
 		return congestion.ForNone
-	case window == smallWindow, !ts.fills(now, window):
+	case window == smallWindow, !ts.fills(now, window, ahead):
 		return congestion.ForAll
-	case ts.receipts.own.bytes < max(2*window, ts.spare(now)): // it waits for one round of the window at most
+	case ahead.bytes < max(2*window, ts.spare(now)): // it waits for one round of the window at most
 		return congestion.ForUrgent
 	}
 	return congestion.ForNone
 }
+
+// isLarge reports whether a payload needs a stream, whatever its topic and filter are.
+func (s *common) isLarge(size int) bool { return size > s.cfg.PayloadMax }
 
 // Outruns reports whether a publisher of a message of any size should wait.
 func (ts *turns) Outruns(now member.Time) bool {
@@ -29,8 +36,7 @@ func (ts *turns) Outruns(now member.Time) bool {
 }
 
 // fills reports whether a further message would wait in this node for a window that has shrunk.
-func (ts *turns) fills(now member.Time, window int) bool {
-	own := &ts.receipts.own
+func (ts *turns) fills(now member.Time, window int, own *load) bool {
 	switch {
 	case len(ts.sending) > 0 && !ts.cfg.Congestion.Cautious(now): // the links that have had their turn would send the next message alone
 		return true

@@ -148,7 +148,7 @@ func (m *Machine) PublishContent(now member.Time, content []byte, size int) (seq
 	if err = m.admit(now, size); err != nil {
 		return 0, 0, err
 	}
-	seq, live = m.begin(now, content, false)
+	seq, live = m.begin(now, content, size, false)
 	return seq, live, nil
 }
 
@@ -160,7 +160,7 @@ func (m *Machine) publish(now member.Time, c *wire.Content, topic string, payloa
 	if err = m.admit(now, len(payload)); err != nil {
 		return 0, 0, err
 	}
-	seq, live = m.begin(now, m.encode(c, topic, payload), !c.Query)
+	seq, live = m.begin(now, m.encode(c, topic, payload), len(payload), !c.Query)
 	return seq, live, nil
 }
 
@@ -176,13 +176,14 @@ func (m *Machine) admit(now member.Time, size int) error {
 	return nil
 }
 
-// begin numbers a broadcast of this node, keeps it, and sends it to all members.
-func (m *Machine) begin(now member.Time, content []byte, takesTurns bool) (seq uint64, live int) {
+// begin numbers a broadcast of this node, keeps it, and sends it to all members. size is that of its payload.
+func (m *Machine) begin(now member.Time, content []byte, size int, takesTurns bool) (seq uint64, live int) {
 	m.seq++
 	m.stats.Published++
 	o := m.heard.originOf(now, m.cfg.ID, m.cfg.Epoch)
 	b := m.intake.takeOwn(now, o, m.seq, content)
 	b.takesTurns = takesTurns
+	b.large = m.isLarge(size)
 	return m.seq, m.tree.send(now, b)
 }
 

@@ -19,6 +19,7 @@ type receipts struct {
 	changed   []*tally // receipts that have changed since the last flush
 	spare     []*tally // for reuse
 	own       load
+	ownSmall  load         // the part of own that is not large
 	freed     uint64       // how often a message of this node has made room for others; see [Machine.Freed]
 	lagging   []*tally     // large messages of this node that some members have not acknowledged in time, the oldest first
 	spreading []*tally     // large messages of this node that the link is carrying to most members, the oldest first
@@ -83,6 +84,7 @@ type tally struct {
 	prompt   int
 	released bool // it no longer holds back the publisher
 	bulk     bool // sent in chunks: it counts as late after its release
+	large    bool // as its broadcast
 	holds    int  // relays that are not acknowledged, and so need the content
 }
 
@@ -110,6 +112,11 @@ func (rc *receipts) begin(now member.Time, b *broadcast) *tally {
 		if len(rc.spreading) == 1 && !rc.cfg.Batched {
 			rc.look.Start(now, 2*queueLook)
 		}
+	}
+	t.large = b.large
+	if !t.large {
+		rc.ownSmall.count++
+		rc.ownSmall.bytes += b.size
 	}
 	rc.own.count++
 	rc.own.bytes += b.size
@@ -284,6 +291,10 @@ func (rc *receipts) free(t *tally) {
 	t.released = true
 	rc.own.count--
 	rc.own.bytes -= t.bytes
+	if !t.large {
+		rc.ownSmall.count--
+		rc.ownSmall.bytes -= t.bytes
+	}
 	if t.bulk && t.holds > 0 {
 		rc.own.late += t.bytes
 		rc.lagging = append(rc.lagging, t)

@@ -165,10 +165,11 @@ func (ls *links) eachOverdue(now member.Time, visit func(l *link, which wire.Lan
 }
 
 // patience returns how long to wait for the ack of a piece that was just sent. The wait doubles
-// with each repetition, but not for a delegate that others can replace.
+// with each repetition, but not for a delegate that others can replace, or beside chunks.
 func (ls *links) patience(l *link, which wire.Lane, p *piece) time.Duration {
 	d := ls.timeoutOf(l, which)
-	if !p.delegate || p.orphan || p.tries > delegateTries {
+	replaceable := p.delegate && !p.orphan && p.tries <= delegateTries
+	if !replaceable && !ls.isLostBesideChunks(l, which, p) {
 		backoff := congestion.Backoff{First: d, Max: d << (backoffMax - 1)}
 		if p.kind == directPiece {
 			backoff.Max = min(backoff.Max, directPatience)
@@ -176,6 +177,14 @@ func (ls *links) patience(l *link, which wire.Lane, p *piece) time.Duration {
 		d = backoff.After(int(p.tries) - 1)
 	}
 	return d + ls.cfg.Timing.AckDelay
+}
+
+// isLostBesideChunks reports whether a peer has acknowledged later messages than a small one, and has yet to get large ones.
+// A pull would not bring it soon, since that asks for the oldest missing messages, which are the large ones. Nor would
+// a backoff help, since TCP takes all room that datagrams leave.
+func (ls *links) isLostBesideChunks(l *link, which wire.Lane, p *piece) bool {
+	isSmall := which == wire.LaneSmall && p.kind == relayPiece && !ls.cfg.Batched
+	return isSmall && l.lanes[which].latest > p.first && l.lanes[wire.LaneBulk].chunks() > 0
 }
 
 // reportWait returns how long the report of a delegate may take after its ack. The delegate may

@@ -26,6 +26,7 @@ type broadcast struct {
 	hops    uint8       // how many times it was sent on the way to this node; 0 for one of this node
 
 	takesTurns bool // a message of this node whose publisher could wait; see [turns]
+	large      bool // one of this node for which small ones do not wait
 
 	ordered   bool // to be delivered after all earlier ones of its origin
 	delivered bool // also set if it never will be: own, filtered out, invalid or too late

@@ -68,10 +68,14 @@ func (c *Control) MeasureRepeated(now member.Time, id member.NodeID, sent member
 
 // MeasureCopies takes the first answer to a datagram that was sent several times. If the earlier copies were lost, it
 // comes as soon after the last one as answers usually do. If it comes later, all have waited in a queue, and it answers the first.
+// But a queue keeps the order, so the first was lost if the peer has answered a later datagram. To measure from that copy would
+// add each timeout to the next one.
 func (c *Control) MeasureCopies(now member.Time, id member.NodeID, first, last member.Time) {
-	sent := last
+	sent, p := last, c.paths.Find(id)
+	l := c.lagOf(now, p)
+	overtaken := l != nil && l.newest > first
 	expected := c.State(now) == Delayed // timeouts allow for the delay by now
-	if p := c.paths.Find(id); !expected && p != nil && p.usual.Known() && now.Sub(last) > p.usual.Timeout()+queueSign {
+	if !expected && !overtaken && p != nil && p.usual.Known() && now.Sub(last) > p.usual.Timeout()+queueSign {
 		sent = first
 	}
 	c.MeasureRepeated(now, id, sent)

@@ -27,10 +27,11 @@ type recent struct {
 // lag is a peer's recent lateness. It is apart from the usual round trip, which one long pause would spoil
 // for dozens of answers.
 type lag struct {
-	delay time.Duration // the longest late round trip, halved with each prompt one
-	last  member.Time   // when the last late answer came
-	since member.Time   // when the first late answer after a prompt one came; 0 after a prompt one
-	least time.Duration // the shortest round trip since then
+	delay  time.Duration // the longest late round trip, halved with each prompt one
+	last   member.Time   // when the last late answer came
+	newest member.Time   // the latest time at which a datagram was sent that got one
+	since  member.Time   // when the first late answer after a prompt one came; 0 after a prompt one
+	least  time.Duration // the shortest round trip since then
 }
 
 // resends counts the rounds of resends since a peer last answered. A round lasts for a timeout.
@@ -86,6 +87,9 @@ func (c *Control) onLate(now member.Time, id member.NodeID, p *path, took time.D
 		l.since, l.least = now, took
 	}
 	l.least = min(l.least, took)
+	if exact {
+		l.newest = max(l.newest, now.Add(-took))
+	}
 	l.delay, l.last = max(l.delay-l.delay/8, took), now
 	c.noteStall(now, id, p, took, exact)
 	if !c.deficit.verdict.Running(now) && c.queue.late.all {
