@@ -159,7 +159,8 @@ func (c *Control) Spend(now member.Time, w Work) bool {
 		b.carried, b.spent = 0, b.spent+uint64(cost)
 		return true
 	}
-	if w == Question && c.overflows(now) {
+	onlyLate := c.queue.late.all && c.onlyDelays(now) // behind a long queue the delivery rate decides
+	if w == Question && c.overflows(now) && !onlyLate {
 		cost *= questionTimes
 	}
 	return c.spend(now, w, cost)

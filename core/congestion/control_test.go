@@ -88,6 +88,7 @@ func TestABurstAfterAnIdleTimeIsNoOverload(t *testing.T) {
 func TestBroadcastsThatHaveArrivedPayForOneQuestion(t *testing.T) {
 	r := newRig()
 	r.probe(3*time.Second, 500*ms)
+	r.onDeficit(r.now, 500*ms)
 	r.Carried(questionBytes / 2)
 	if got := r.drain(Question); got != 0 {
 		t.Errorf("half of the price pays for %d", got)
@@ -440,6 +441,21 @@ func TestADatagramThatNothingHasOvertakenInAQueueIsNotLost(t *testing.T) {
 	r.answer(2, 60*ms)
 	if r.Premature(r.now, sent, 20*ms) {
 		t.Error("it is not lost although a later one was answered")
+	}
+}
+
+func TestLossesBehindAQueueDoNotLengthenTheTimeout(t *testing.T) {
+	r := newRig()
+	for range 5 {
+		first := r.now
+		r.now = r.now.Add(250 * ms)
+		r.answer(1, 500*ms)
+		r.answer(2, ms)
+		r.now = r.now.Add(500 * ms)
+		r.MeasureCopies(r.now, peer(1), first, r.now.Add(-500*ms))
+	}
+	if timeout, _ := r.Timeout(r.now, peer(1)); timeout > time.Second {
+		t.Errorf("a timeout of %v for a round trip of 500ms", timeout)
 	}
 }
 

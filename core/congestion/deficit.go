@@ -141,9 +141,9 @@ func (c *Control) leastDelivered(now member.Time) int {
 	return leastDeep
 }
 
-// onlyDelays reports whether the network delivers what is sent, after less than half a probe period.
+// onlyDelays reports whether the network delivers what is sent.
 func (c *Control) onlyDelays(now member.Time) bool {
-	return !c.deficit.verdict.Running(now) && c.deficit.datagrams.shortfall == 0 && 2*c.overall.Timeout() < c.cfg.Period
+	return !c.deficit.verdict.Running(now) && c.deficit.datagrams.shortfall == 0
 }
 
 // Notifies reports whether datagrams should tell their receivers that this node has just measured a deficit. Where many

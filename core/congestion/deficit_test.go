@@ -91,10 +91,10 @@ func TestTheDetectorRestsOnlyWhileTheEvidenceIsFresh(t *testing.T) {
 }
 
 func TestAWriterMayAskWhoHasItsWritesOnARouteThatOnlyDelays(t *testing.T) {
-	for trip, want := range map[time.Duration]bool{250 * ms: true, 800 * ms: false} {
+	for _, trip := range []time.Duration{250 * ms, 800 * ms} {
 		r := newRig()
 		r.flow(5*time.Second, phases(ms, trip))
-		if got := r.Spend(r.now, Question); got != want || r.State(r.now) != Delayed {
+		if got := r.Spend(r.now, Question); !got || r.State(r.now) != Delayed {
 			t.Errorf("a round trip of %v: question %t in state %d", trip, got, r.State(r.now))
 		}
 	}

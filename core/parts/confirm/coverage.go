@@ -175,18 +175,28 @@ func (c *coverage) raiseFloor(seq uint64) {
 }
 
 // shownBy returns up to which number a live member is known to show all writes of this node. If receipts have
-// left it out for a while, they count again once it has said itself that it has the writes of that time.
+// left it out for a while, they count again once it is known to have the writes of that time.
 func (c *coverage) shownBy(id member.NodeID) uint64 {
-	a := c.peers[id]
+	a := c.progressOf(id)
 	if c.isLaggard(id) || a.upTo < max(a.countedFrom, a.skipped) {
 		return min(a.upTo, c.verified)
 	}
 	return min(max(a.upTo, c.floor), c.verified)
 }
 
+// progressOf returns what a member has. That includes the writes which are no longer pending, since a
+// receipt that has counted all members holds for laggards, too.
+func (c *coverage) progressOf(id member.NodeID) progress {
+	a := c.peers[id]
+	if a.upTo >= a.countedFrom && c.backlog.writes == 0 {
+		a.upTo = max(a.upTo, c.oldestPending()-1)
+	}
+	return a
+}
+
 // followsFloor reports whether receipts count for a member; see shownBy.
 func (c *coverage) followsFloor(id member.NodeID) bool {
-	a := c.peers[id]
+	a := c.progressOf(id)
 	return !c.isLaggard(id) && a.upTo >= max(a.countedFrom, a.skipped)
 }
 

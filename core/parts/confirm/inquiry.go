@@ -51,7 +51,7 @@ type question struct {
 }
 
 const (
-	// inquiryDelay is how old the oldest write must be. Receipts usually come sooner, and make
+	// inquiryDelay is how old the oldest write must be at least. Receipts usually come sooner, and make
 	// a query unnecessary.
 	inquiryDelay = time.Second
 	// inquiryPause is the pause between the first query and the second. It doubles with each
@@ -80,7 +80,7 @@ func (q *inquiry) due() member.Time {
 	if writes == 0 {
 		return member.Never
 	}
-	return max(q.rest.End(), oldest.Add(inquiryDelay))
+	return max(q.rest.End(), oldest.Add(max(inquiryDelay, receiptTrips*q.control.Overall().Mean)))
 }
 
 // hurry makes the next query due soon. It is called when a member has joined, returned or gone.

@@ -222,8 +222,9 @@ func (cs *confirmations) lacking(upTo uint64) (ids []member.NodeID) {
 func (cs *confirmations) askDue() member.Time {
 	due, asked := member.Never, max(cs.inquiry.askedAt, cs.looked)
 	live := cs.swim.Live()
+	pause := max(inquiryPause, cs.control.Overall().Mean)
 	if cs.warned > asked && len(cs.coverage.laggards) > 0 {
-		due = asked.Add(inquiryPause + time.Duration(live)*inquiryShare)
+		due = asked.Add(pause + time.Duration(live)*inquiryShare)
 	}
 	if len(cs.waiting) > 0 && !cs.isHeld(cs.waiting[0]) {
 		began := cs.waiting[0].sent
@@ -231,7 +232,7 @@ func (cs *confirmations) askDue() member.Time {
 		trips := receiptTrips*cs.control.Overall().Mean + time.Duration(live)*receiptShare
 		due = min(due, last.Add(max(receiptWait+trips, last.Sub(began))))
 		if short := cs.coverage.short; short > asked { // a member holds a write back until an earlier one has come
-			due = min(due, max(short, asked.Add(trips)))
+			due = min(due, max(short, asked.Add(min(trips, pause))))
 		}
 	}
 	return due

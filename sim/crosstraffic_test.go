@@ -1,0 +1,70 @@
+package sim_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/sim"
+)
+
+// TCP fills the queue before half of the members. The loss stands for the datagrams that a full queue drops.
+func TestSmallMessagesPassAFloodOfLargeOnes(t *testing.T) {
+	t.Parallel()
+	lab := sim.New(t, sim.Options{Nodes: 4, Seed: 1})
+	lab.Advance(20 * time.Second)
+	far := sim.Span(2, 4)
+	lab.ShareLink(far, sim.Link{Bandwidth: 32_000, Queue: 500 * time.Millisecond})
+	lab.SetNetwork(sim.Network{Latency: 5 * time.Millisecond, Loss: 0.2})
+	var sent, took []time.Duration
+	for _, i := range far {
+		lab.Node(i).Handle(t.Context(), "small", func(_ context.Context, m sim.Message) {
+			took = append(took, lab.Now()-sent[m.Payload[0]])
+		})
+	}
+	for i := range byte(40) {
+		lab.After(0, func() { // in a handler, the call does not wait
+			_ = lab.Node(0).Publish(t.Context(), sim.Message{Topic: "large", Payload: make([]byte, 50_000)}) // a flood may be refused
+		})
+		sent = append(sent, lab.Now())
+		if _, err := lab.Node(0).Broadcast(t.Context(), sim.Message{Topic: "small", Payload: []byte{i}}); err != nil {
+			t.Fatal(err)
+		}
+		lab.Advance(500 * time.Millisecond)
+	}
+	lab.Advance(10 * time.Second)
+	if len(took) != len(far)*len(sent) || slices.Max(took) > 8*time.Second {
+		t.Errorf("%d of %d deliveries, the slowest after %v", len(took), len(far)*len(sent), slices.Max(took))
+	}
+}
+
+// After a loss, a member holds the next writes back, so their receipts do not count it. Only a question shows that it has them.
+func TestWritesAreConfirmedBehindAForeignQueueThatLosesAFew(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []int{2, 3, 5} {
+		lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 1})
+		lab.Advance(20 * time.Second)
+		lab.SetNetwork(sim.Network{Latency: 250 * time.Millisecond, Loss: 0.03})
+		lab.Advance(3 * time.Second)
+		const writes = 200
+		confirmed := 0
+		for i := range writes {
+			if _, err := lab.Node(0).Facts("").Put(t.Context(), fmt.Sprint(i), "x"); err != nil {
+				t.Fatal(err)
+			}
+			began := lab.Now()
+			lab.Node(0).OnConfirmed(func(lacking []sim.Member) {
+				if len(lacking) == 0 && lab.Now()-began < 6*time.Second {
+					confirmed++
+				}
+			})
+			lab.Advance(100 * time.Millisecond)
+		}
+		lab.Advance(6 * time.Second)
+		if confirmed != writes {
+			t.Errorf("%d nodes: %d of %d writes were confirmed within 6 s", nodes, confirmed, writes)
+		}
+	}
+}
