@@ -72,8 +72,7 @@ func (c *Control) MeasureRepeated(now member.Time, id member.NodeID, sent member
 // add each timeout to the next one.
 func (c *Control) MeasureCopies(now member.Time, id member.NodeID, first, last member.Time) {
 	sent, p := last, c.paths.Find(id)
-	l := c.lagOf(now, p)
-	overtaken := l != nil && l.newest > first
+	overtaken := c.lagOf(now, p).hasLost(first)
 	expected := c.State(now) == Delayed // timeouts allow for the delay by now
 	if !expected && !overtaken && p != nil && p.usual.Known() && now.Sub(last) > p.usual.Timeout()+queueSign {
 		sent = first

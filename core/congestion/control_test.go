@@ -446,6 +446,7 @@ func TestADatagramThatNothingHasOvertakenInAQueueIsNotLost(t *testing.T) {
 
 func TestLossesBehindAQueueDoNotLengthenTheTimeout(t *testing.T) {
 	r := newRig()
+	r.answer(1, 500*ms)
 	for range 5 {
 		first := r.now
 		r.now = r.now.Add(250 * ms)

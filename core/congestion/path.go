@@ -34,6 +34,12 @@ type lag struct {
 	least  time.Duration // the shortest round trip since then
 }
 
+// hasLost reports whether a queue has stood since a datagram was sent, and a later one has come through it. Prompt answers
+// in between are a sign of jitter, which does not keep the order. l may be nil.
+func (l *lag) hasLost(sent member.Time) bool {
+	return l != nil && l.since != 0 && l.since <= sent && l.newest > sent
+}
+
 // resends counts the rounds of resends since a peer last answered. A round lasts for a timeout.
 type resends struct {
 	rounds  int
