@@ -25,6 +25,8 @@ const (
 	// and has the remaining time to acknowledge it.
 	leafTries    = 3
 	leafPatience = 500 * time.Millisecond
+	// besideTries is how often a small message is sent beside large ones. A queue that TCP keeps full can drop half of all datagrams.
+	besideTries = 12
 	// controlTries is how often reports and answers are sent.
 	controlTries = 6
 	// withholdMax is after how long they are given up although the budget has not allowed that many tries.
@@ -168,7 +170,9 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 		unanswered(now, l.peer.ID)
 	}
 	hopeless := p.tries >= controlTries
-	if p.kind == relayPiece && !tr.links.isLostBesideChunks(l, which, p) {
+	if tr.links.isLostBesideChunks(l, which, p) {
+		hopeless = p.tries >= besideTries
+	} else if p.kind == relayPiece {
 		hopeless = p.tries > leafTries || p.tries == leafTries && now.Sub(p.first) >= leafPatience
 	}
 	gone := tr.livePeer(l.peer.ID) == nil

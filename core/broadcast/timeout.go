@@ -173,6 +173,8 @@ func (ls *links) patience(l *link, which wire.Lane, p *piece) time.Duration {
 		backoff := congestion.Backoff{First: d, Max: d << (backoffMax - 1)}
 		if p.kind == directPiece {
 			backoff.Max = min(backoff.Max, directPatience)
+		} else if p.kind == relayPiece && which == wire.LaneSmall { // the tries beside chunks do not count
+			backoff.Max = d << leafTries
 		}
 		d = backoff.After(int(p.tries) - 1)
 	}
