@@ -69,10 +69,10 @@ func (c *Control) MeasureRepeated(now member.Time, id member.NodeID, sent member
 // MeasureCopies takes the first answer to a datagram that was sent several times. If the earlier copies were lost, it
 // comes as soon after the last one as answers usually do. If it comes later, all have waited in a queue, and it answers the first.
 // But a queue keeps the order, so the first was lost if the peer has answered a later datagram. To measure from that copy would
-// add each timeout to the next one.
+// add each timeout to the next one, which is useful only after a deficit.
 func (c *Control) MeasureCopies(now member.Time, id member.NodeID, first, last member.Time) {
 	sent, p := last, c.paths.Find(id)
-	overtaken := c.lagOf(now, p).hasLost(first)
+	overtaken := c.lagOf(now, p).hasLost(first) && !c.deficit.verdict.Running(now)
 	expected := c.State(now) == Delayed // timeouts allow for the delay by now
 	if !expected && !overtaken && p != nil && p.usual.Known() && now.Sub(last) > p.usual.Timeout()+queueSign {
 		sent = first
