@@ -59,7 +59,7 @@ func TestOnlyTheSmallerSideWaitsWhenClustersMeet(t *testing.T) {
 				}
 			}
 			for i := range all {
-				if s := c.Machine(i).Loading(); !s.Settled || s.Saved.Lineage != c.Machine(0).Loading().Saved.Lineage {
+				if s := c.Machine(i).Loading(); !s.Settled || s.Saved != c.Machine(0).Loading().Saved {
 					t.Errorf("%v, side %d joins: in the end node %d has %+v", sizes, joiner, i, s)
 				}
 			}
@@ -170,7 +170,7 @@ func TestAStartCostsANodeTheSameInAClusterOfAnySize(t *testing.T) {
 			}
 			c.Run(3 * time.Second)
 			for i := range nodes {
-				if s := c.Machine(i).Loading(); !s.Settled || s.Saved.Lineage != c.Machine(0).Loading().Saved.Lineage {
+				if s := c.Machine(i).Loading(); !s.Settled || s.Saved != c.Machine(0).Loading().Saved {
 					t.Fatalf("%s, %d nodes: node %d has %+v", name, nodes, i, s)
 				}
 			}
@@ -208,7 +208,7 @@ func TestSeedsBootstrapWhileNodesKeepArriving(t *testing.T) {
 			c.Run(100 * time.Millisecond)
 		}
 		for i := range nodes {
-			if s := c.Machine(i).Loading(); s.Err != nil || s.Saved.Lineage != c.Machine(0).Loading().Saved.Lineage {
+			if s := c.Machine(i).Loading(); s.Err != nil || s.Saved != c.Machine(0).Loading().Saved {
 				t.Fatalf("seed %d: node %d has %+v", seed, i, s)
 			}
 		}

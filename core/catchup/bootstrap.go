@@ -46,9 +46,6 @@ type bootstrap struct {
 }
 
 func (m *Machine) whileSearching(now member.Time, s *Sight) (Decision, event) {
-	if m.wasBlank && m.isLone() && s.Others > 0 {
-		m.saved = Saved{}
-	}
 	if s.has(m.IsSource) {
 		return Decision{}, found
 	}
@@ -62,9 +59,6 @@ func (m *Machine) whileSearching(now member.Time, s *Sight) (Decision, event) {
 		m.search.free, m.search.polled, m.search.led = 0, 0, 0
 	case s.Others == 0:
 		m.goOn(s)
-		seeds := s.Found()
-		m.saved.Bootstrapped = seeds.Nameless && (m.saved.Bootstrapped || !seeds.Listed)
-		m.saved.Seedless = !seeds.Nameless && !seeds.Listed
 		return d, isolated
 	case m.leadsCrowd(s):
 		return m.lead(now, s, d)
@@ -116,9 +110,8 @@ func (m *Machine) expected(s *Sight, patient bool) error {
 	}
 	found := s.Found()
 	isNew, hasSeed := m.saved.State != Loaded, found.Met && s.Others > 0
-	// A node that was loaded takes a name without an address for hosts that are gone. It first waits once for DNS to
-	// publish the seeds, unless its own address shows that this has happened.
-	awaitsName := isNew || (patient && !m.saved.Bootstrapped && !found.Listed)
+	// After a while, a node that was loaded takes a name without an address for hosts that are gone.
+	awaitsName := isNew || (patient && !m.saved.Bootstrapped)
 	switch {
 	case found.Seeded && !hasSeed:
 		return ErrNoSeed
@@ -256,7 +249,6 @@ func (m *Machine) goOn(s *Sight) {
 		lineage = cmp.Or(lineage, ancient())
 	}
 	m.saved.State = Loaded
-	m.saved.Seedless = false
 	m.saved.Lineage = cmp.Or(lineage, Lineage{{Time: s.Wall, Node: binary.BigEndian.Uint64(m.id[:])}})
 }
 

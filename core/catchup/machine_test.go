@@ -169,11 +169,10 @@ func TestWhenANodeBootstraps(t *testing.T) {
 		"it lacks the ring key":    {Past{}, []scene{{members: with(fresh), fetch: complete, refused: true}}, "0s refused"},
 		"a member lacks the key":   {Past{}, []scene{{members: with(Member{Report: Report{Refused: true}}), fetch: complete}}, "0s refused"},
 
-		"no name, and it is new":              {Past{}, nameless, "0s no name+all"},
-		"no name, and it has stored nothing":  {Past{Saved: Saved{State: Loaded, Lineage: ours, Seedless: true}}, nameless, "0s no name+all"},
-		"no name, and the last without facts": {Past{Saved: wasLoaded.Saved}, nameless, "0s no name+all, 30s ready"},
-		"no name, and it was the last":        {Past{Saved: wasLoaded.Saved, HasFacts: true}, nameless, "0s no name+all, 30s ready"},
-		"no name, and an operator's word":     {Past{Saved: Saved{State: Loaded, Lineage: ours, Bootstrapped: true}}, nameless, "0s ready"},
+		"no name, and it is new":             {Past{}, nameless, "0s no name+all"},
+		"no name, and it has stored nothing": {Past{Saved: wasLoaded.Saved}, nameless, "0s no name+all"},
+		"no name, and it was the last":       {Past{Saved: wasLoaded.Saved, HasFacts: true}, nameless, "0s no name+all, 30s ready"},
+		"no name, and an operator's word":    {Past{Saved: Saved{Loaded, ours, true}}, nameless, "0s ready"},
 	}.check(t)
 }
 
@@ -190,7 +189,6 @@ func TestOnlyItsClusterOrAnOperatorEndsHalfASync(t *testing.T) {
 		"it had no facts":                  {Past{}, dies(empty, 0), goesOn},
 		"it may have got some since":       {Past{}, dies(empty, 5), "0s loading, 1s lost, 31s lost+all"},
 		"the node was loaded before":       {wasLoaded, dies(ready, 7), goesOn},
-		"it was loaded, and kept nothing":  {Past{Saved: wasLoaded.Saved}, dies(ready, 7), "0s loading, 1s lost, 31s lost+all"},
 		"a restart":                        {wasSyncing, beside(fresh), stuck},
 		"a restart, unsure with facts":     {Past{Saved: unsure, HasFacts: true}, beside(fresh), stuck},
 		"a restart, unsure without":        {Past{Saved: unsure}, beside(fresh), "0s starting, 300ms loading, 400ms synced"},
@@ -217,8 +215,8 @@ func TestALoneNodeIsTheNewcomer(t *testing.T) {
 		"of a lone node with facts":               {Past{}, meets(lone, 0, scene{members: with(lone), fetch: complete}), "0s ready, 1s loading+all, 2s synced"},
 		"which stops":                             {Past{}, meets(lone, 0, scene{}), "0s ready, 1s loading+all, 2s ready"},
 		"which hangs":                             {Past{}, meets(lone, 0, scene{members: with(lone)}), "0s ready, 1s loading+all, 31s synced"},
-		"of its contact, which stops":             {Past{}, meets(contact, 0, scene{}), "0s ready, 1s loading+all, 1.2s loading, 2s lost, 32s lost+all"},
-		"of a cluster that it joins, which stops": {Past{}, meets(Member{Report: ready.Report, Contact: true}, 1, scene{}), "0s ready, 1s loading+all, 1.2s loading, 2s lost, 32s lost+all"},
+		"of its contact, which stops":             {Past{}, meets(contact, 0, scene{}), "0s ready, 1s loading, 2s lost, 32s lost+all"},
+		"of a cluster that it joins, which stops": {Past{}, meets(Member{Report: ready.Report, Contact: true}, 1, scene{}), "0s ready, 1s loading, 2s lost, 32s lost+all"},
 		"not of a new node":                       {Past{}, meets(fresh, 1, scene{members: with(fresh)}), "0s ready, 1s synced"},
 		"nor of one that tells nothing":           {Past{}, []scene{{}, {from: s, unknown: 1}}, "0s ready, 1s joining, 3s ready"},
 	}.check(t)
@@ -264,7 +262,7 @@ func TestLineagesAgreeInAnyOrder(t *testing.T) {
 }
 
 func TestASavedStateIsReadBackAlsoByRelease06(t *testing.T) {
-	want := Saved{Loaded, Lineage{{Time: -1, Node: 3, Gaps: 2}, {Time: 4}}, true, true}
+	want := Saved{Loaded, Lineage{{Time: -1, Node: 3, Gaps: 2}, {Time: 4}}, true}
 	b := want.Append(nil)
 	if got, ok := ParseSaved(append(b, "later"...)); !ok || got != want {
 		t.Errorf("got %+v", got)
@@ -295,33 +293,6 @@ func TestTheSourceIsAskedAgainAtThePaceOfItsAnswers(t *testing.T) {
 		}
 		if got := fmt.Sprint(asked); got != want {
 			t.Errorf("%+v: asked at %s, want %s", fetch, got, want)
-		}
-	}
-}
-
-func TestALoneNodeWaitsForSeedNamesOnlyIfTheyMayBeLate(t *testing.T) {
-	onlyItself, oneGone, allGone := Found{Listed: true}, Found{Listed: true, Nameless: true}, Found{Nameless: true}
-	for want, runs := range map[string][]Found{
-		"[0s 0s 30s 0s]":   {onlyItself, oneGone, allGone, allGone},
-		"[0s 30s 0s 30s]":  {onlyItself, allGone, onlyItself, allGone},
-		"[0s never never]": {{}, oneGone, allGone},
-	} {
-		var disk []byte
-		var waits []string
-		for _, found := range runs {
-			saved, _ := ParseSaved(disk)
-			m, c, wait := New(0, member.NodeID{'z'}, Past{Saved: saved}), scene{found: found}, "never"
-			for now := member.Time(0); now != member.Never && wait == "never"; now = m.Deadline(now) {
-				d := m.Step(now, c.sight(now, member.NodeID{}))
-				disk = d.Saved.Append(nil)
-				if d.Err == nil {
-					wait = time.Duration(now).String()
-				}
-			}
-			waits = append(waits, wait)
-		}
-		if got := fmt.Sprint(waits); got != want {
-			t.Errorf("%+v: loaded after %s, want %s", runs, got, want)
 		}
 	}
 }

@@ -23,11 +23,8 @@ type Saved struct {
 	State State
 	// Lineage is that of its data. Until it is loaded, it is that of its source.
 	Lineage Lineage
-	// Bootstrapped is set if the node has gone on without its seeds, by an operator's decision or after it has waited for
-	// their names, and has had no member since.
+	// Bootstrapped is set if an operator has let the node go on alone, and it has had no member since.
 	Bootstrapped bool
-	// Seedless is set if it has bootstrapped without any seeds, and has not synced from a member since.
-	Seedless bool
 }
 
 // Presumed returns the state of a node that has saved none: one of release 0.5, or of a program that keeps
@@ -56,19 +53,14 @@ const (
 	foundingSize = 1 + 8 + 8
 	// headSize is how much of an encoded [Saved] release 0.6 writes and reads.
 	headSize = 2 + foundingSize
-
-	flagBootstrapped, flagSeedless = 1, 2
 )
 
-// Append appends the encoding for the disk: 0xff, state u8, the first founding, flags u8, and the other
+// Append appends the encoding for the disk: 0xff, state u8, the first founding, bootstrapped u8, and the other
 // foundings. A founding is gaps u8, time i64, node u64.
 func (s Saved) Append(b []byte) []byte {
 	b = append(s.appendHead(b), 0)
 	if s.Bootstrapped {
-		b[len(b)-1] |= flagBootstrapped
-	}
-	if s.Seedless {
-		b[len(b)-1] |= flagSeedless
+		b[len(b)-1] = 1
 	}
 	for _, f := range s.Lineage[1:] {
 		b = appendFounding(b, f)
@@ -94,8 +86,7 @@ func ParseSaved(b []byte) (s Saved, ok bool) {
 		s.Lineage[0] = first
 	}
 	if rest := b[headSize:]; len(rest) > (len(s.Lineage)-1)*foundingSize {
-		s.Bootstrapped = rest[0]&flagBootstrapped != 0
-		s.Seedless = rest[0]&flagSeedless != 0
+		s.Bootstrapped = rest[0] == 1
 		for i := range len(s.Lineage) - 1 {
 			s.Lineage = s.Lineage.Union(Lineage{parseFounding(rest[1+i*foundingSize:])})
 		}

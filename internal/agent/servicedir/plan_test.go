@@ -57,7 +57,11 @@ func TestMaintenanceThatWasEndedDoesNotReturn(t *testing.T) {
 		h.did(h.m.Maintain("web", true, ""))
 		h.edit("web.hcl", "", true, "")
 		h.edit("web.hcl", web, true, "web:0[_service_maintenance]")
+		before := h.m.Revision()
 		h.did(end(h.m))
+		if h.m.Revision() == before {
+			t.Error("the request would not wait for the disk")
+		}
 		h.edit("web.hcl", "", true, "")
 		h.edit("web.hcl", web, true, "web:0[]")
 	}
@@ -241,4 +245,16 @@ func TestMaintenanceCanBeEndedWhileItsFileIsMissing(t *testing.T) {
 		}
 		h.edit("web.hcl", web, true, "web:0[]")
 	}
+}
+
+func TestAServiceOfAnotherNameDoesNotEndAWaitingMaintenanceMode(t *testing.T) {
+	h := newHost(t)
+	h.edit("web.hcl", web, true, "web:0[]")
+	h.did(h.m.Maintain("web", true, ""))
+	h.edit("web.hcl", "", true, "")
+	h.did(h.m.Register(services.Registration{Service: services.Service{ID: "web", Name: "other"}}, true))
+	h.did(h.m.Maintain("web", false, ""))
+	h.want("web:0[]")
+	h.did(h.m.Deregister("web"))
+	h.edit("web.hcl", web, true, "web:0[_service_maintenance]")
 }

@@ -67,7 +67,7 @@ func (o *own) parkMaintenance(e *entry) {
 // ParkedName returns the name of an absent service whose maintenance mode waits for its file.
 func (o *own) ParkedName(id string) (name string, found bool) {
 	p := o.registry.standing[id].Maintenance
-	if p == nil || o.due(p.Until) {
+	if _, err := o.registry.service(id); err == nil || p == nil || o.due(p.Until) {
 		return "", false
 	}
 	return p.Name, true
@@ -81,15 +81,17 @@ func (o *own) endParked(id string) bool {
 	s := o.registry.standing[id]
 	s.Maintenance = nil
 	o.setStanding(id, s)
+	o.registry.revision++
 	o.note(Note{Kind: MaintenanceEnded, Service: id, Check: serviceMaintenance + id})
 	return true
 }
 
 // resumeMaintenance gives a service that has just been registered the maintenance mode that waits for it.
 // The mode waits for a file. An application that registers the ID itself has taken the place of the file, and ends the wait.
+// One with another service name does not, since its token may have no right to that mode.
 func (o *own) resumeMaintenance(e *entry) error {
 	s := o.registry.standing[e.service.ID]
-	if s.Maintenance == nil {
+	if s.Maintenance == nil || (e.source == "" && e.service.Name != s.Maintenance.Name) {
 		return nil
 	}
 	if d, left := s.Maintenance.Definition, s.Maintenance.Until.Sub(o.now); left > 0 && e.source != "" {

@@ -20,7 +20,7 @@ import (
 const (
 	calm       = 8 * time.Second  // of load before the network changes
 	troubled   = 32 * time.Second // of load after that
-	patience   = cell.Patience
+	patience   = 90 * time.Second // for anything to end; longer than a message is kept for repair
 	alarmAfter = 20 * time.Second // of overload, until an agent lists the problem
 )
 
@@ -85,7 +85,7 @@ func (r *run) work() {
 // loseHost measures how long it takes under load until all know that the last host is silent.
 func (r *run) loseHost() {
 	r.startLoad("loss", r.nodes)
-	r.sleep(cell.CallDeadline)
+	r.sleep(callDeadline)
 	last := len(r.nodes) - 1
 	id := r.nodes[last].Self().ID
 	r.network.silence(last)
