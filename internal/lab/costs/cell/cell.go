@@ -10,12 +10,8 @@ import (
 	"time"
 )
 
-const (
-	// CallDeadline is that of each call of Broadcast.
-	CallDeadline = 2 * time.Second
-	// Patience is how long a run waits for anything to end. It is longer than a message is kept for repair.
-	Patience = 90 * time.Second
-)
+// CallDeadline is that of each call of Broadcast.
+const CallDeadline = 2 * time.Second
 
 // The words of a name. docs/internals/costs.md explains them.
 var (

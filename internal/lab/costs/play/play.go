@@ -85,7 +85,7 @@ func (r *run) work() {
 // loseHost measures how long it takes under load until all know that the last host is silent.
 func (r *run) loseHost() {
 	r.startLoad("loss", r.nodes)
-	r.sleep(callDeadline)
+	r.sleep(cell.CallDeadline)
 	last := len(r.nodes) - 1
 	id := r.nodes[last].Self().ID
 	r.network.silence(last)
