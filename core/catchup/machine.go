@@ -72,7 +72,6 @@ const (
 type Machine struct {
 	id       member.NodeID
 	hadPeers bool // in its last run
-	wasBlank bool // that run has left neither peers nor facts
 
 	phase   phase
 	saved   Saved
@@ -109,15 +108,13 @@ type Past struct {
 }
 
 // New returns the machine of a node that has started at a time. A node without peers and facts has nothing of any
-// cluster, and so is new although it has run before. If it had seeds, it may be all that is left of its cluster,
-// and is new only once it meets another node.
+// cluster, and so is new although it has run before.
 func New(begun member.Time, id member.NodeID, past Past) *Machine {
 	saved := past.Saved.resolved(past.HasFacts)
-	isBlank := saved.State == Loaded && !past.HasPeers && !past.HasFacts
-	if isBlank && (saved.Seedless || !saved.Lineage.Known()) {
+	if saved.State == Loaded && !past.HasPeers && !past.HasFacts && !saved.Bootstrapped {
 		saved = Saved{}
 	}
-	return &Machine{id: id, hadPeers: past.HasPeers, wasBlank: isBlank, phase: searching, saved: saved, entered: begun, asked: begun, pace: askMin}
+	return &Machine{id: id, hadPeers: past.HasPeers, phase: searching, saved: saved, entered: begun, asked: begun, pace: askMin}
 }
 
 // Step decides. Call it when the sight may have changed, and at the [Machine.Deadline]. now must not go backwards.

@@ -215,8 +215,8 @@ func TestALoneNodeIsTheNewcomer(t *testing.T) {
 		"of a lone node with facts":               {Past{}, meets(lone, 0, scene{members: with(lone), fetch: complete}), "0s ready, 1s loading+all, 2s synced"},
 		"which stops":                             {Past{}, meets(lone, 0, scene{}), "0s ready, 1s loading+all, 2s ready"},
 		"which hangs":                             {Past{}, meets(lone, 0, scene{members: with(lone)}), "0s ready, 1s loading+all, 31s synced"},
-		"of its contact, which stops":             {Past{}, meets(contact, 0, scene{}), "0s ready, 1s loading, 2s lost, 32s lost+all"},
-		"of a cluster that it joins, which stops": {Past{}, meets(Member{Report: ready.Report, Contact: true}, 1, scene{}), "0s ready, 1s loading, 2s lost, 32s lost+all"},
+		"of its contact, which stops":             {Past{}, meets(contact, 0, scene{}), "0s ready, 1s loading+all, 1.2s loading, 2s lost, 32s lost+all"},
+		"of a cluster that it joins, which stops": {Past{}, meets(Member{Report: ready.Report, Contact: true}, 1, scene{}), "0s ready, 1s loading+all, 1.2s loading, 2s lost, 32s lost+all"},
 		"not of a new node":                       {Past{}, meets(fresh, 1, scene{members: with(fresh)}), "0s ready, 1s synced"},
 		"nor of one that tells nothing":           {Past{}, []scene{{}, {from: s, unknown: 1}}, "0s ready, 1s joining, 3s ready"},
 	}.check(t)
