@@ -166,6 +166,7 @@ func TestManyEventsDoNotWaitForTheNextSnapshot(t *testing.T) {
 // A time that has passed would make the loop of the node spin, and in virtual time for ever.
 func TestFlushAsksForALaterTimeWhenAHoldEndsSoonAfterASnapshot(t *testing.T) {
 	r := read(t, 2)
+	r.next = r.cfg.Now() // the burst is used up
 	r.Emit(view.Event{Kind: view.Updated, Member: r.latest.Load().Self()})
 	r.Flush(r.cfg.Now())
 	r.cluster.Run(interval / 2)
@@ -195,6 +196,19 @@ func BenchmarkPublish(b *testing.B) {
 		r.Publish()
 		if _, known := r.latest.Load().LookupID(id); !known || len(r.latest.Load().Members()) != 100 {
 			b.Fatal("a member is missing")
+		}
+	}
+}
+
+func TestAFewChangesAfterAPauseShowAtOnce(t *testing.T) {
+	r := read(t, 2)
+	r.run(time.Second)
+	for i := range burst + 1 {
+		before := r.latest.Load()
+		r.Emit(view.Event{Kind: view.Updated, Member: before.Self()})
+		r.Flush(r.cfg.Now())
+		if shown := r.latest.Load() != before; shown != (i < burst) {
+			t.Errorf("change %d is shown at once: %t", i, shown)
 		}
 	}
 }

@@ -44,10 +44,11 @@ type outdated struct {
 }
 
 const (
-	// interval is the least time between two snapshots. If 1,000 nodes join and each
-	// caused a snapshot, 300 kB would be copied a thousand times. After a pause the first change
-	// is published at once.
+	// interval is the least mean time between snapshots. If 1,000 nodes join and each
+	// caused a snapshot, 300 kB would be copied a thousand times. After a pause the first changes,
+	// up to burst, are published at once. So a member that leaves and returns is listed when its join ends.
 	interval = 10 * time.Millisecond
+	burst    = 4
 
 	// The next snapshot also waits at least intervalShare times as long as the last one took to
 	// make. So members that change all the time cost at most a fiftieth of a processor. It never
@@ -154,7 +155,7 @@ func (p *Publisher) Flush(now core.Time) core.Time {
 	}
 	if p.outdated.any {
 		p.Publish()
-		p.next = now.Add(pause(p.cfg.Now().Sub(now)))
+		p.next = min(max(p.next, now.Add(-(burst-1)*interval)), now).Add(pause(p.cfg.Now().Sub(now)))
 	}
 	p.events.Deliver()
 	return min(due, p.nextGuard)
