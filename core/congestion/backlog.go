@@ -3,6 +3,7 @@ package congestion
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -15,9 +16,10 @@ type backlog struct {
 	proven       member.Time   // when that came, or datagrams were last late
 	since, until member.Time
 
-	last   answer      // on any stream
-	moved  member.Time // when that came, or the ack of a chunk
-	passed member.Time // when the last ping was sent that a stream has answered promptly
+	last   answer       // on any stream
+	moved  member.Time  // when that came, or the ack of a chunk
+	quick  effect.Timer // runs after a chunk has taken no more than quickTrips round trips
+	passed member.Time  // when the last ping was sent that a stream has answered promptly
 }
 
 // silentPeriods is for how long streams that give no answer at all prolong a backlog. After that they may be broken.
@@ -36,6 +38,14 @@ func (c *Control) OnStreamDelay(now member.Time, id member.NodeID, took time.Dur
 	}
 }
 
+// quickTrips allows TCP one retransmission.
+const quickTrips = 2
+
+// streamsKeepUp reports whether nothing shows that chunks wait for the link, and one has lately not done so.
+func (c *Control) streamsKeepUp(now member.Time) bool {
+	return c.backlog.quick.Running(now) && !c.backlogged(now) && !c.deficit.verdict.Running(now)
+}
+
 // streamDelay returns the last round trip on a stream if that was long, and all datagrams have to go that way; otherwise 0.
 func (c *Control) streamDelay(now member.Time) time.Duration {
 	last := c.backlog.last
@@ -51,7 +61,8 @@ func (c *Control) OnStreamWait(now member.Time, id member.NodeID, waited time.Du
 	b := &c.backlog
 	queued := c.queue.delayed.Running(now) || (c.queue.former != 0 && c.queue.recovery.Running(now)) || c.shortQueueStands(now)
 	lately := c.wasBacklogged(now) && now.Sub(b.proven) < c.periods(silentPeriods)
-	counts := queued || lately
+	retransmits := !c.queue.late.all && c.streamsKeepUp(now) // this stream waits for a timeout of its own
+	counts := (queued || lately) && !retransmits
 	if !counts || !c.streamIsLate(now, id, waited) || !c.allStreamsLate(id) {
 		return
 	}

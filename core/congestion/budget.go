@@ -169,7 +169,8 @@ func (c *Control) Spend(now member.Time, w Work) bool {
 // SpendCopy is Spend for one more copy of a chunk of some size, on a stream or in a tunnel. These have windows of their own, so it is
 // paid for only while there is, or lately was, a sign of a queue that the windows have not prevented.
 func (c *Control) SpendCopy(now member.Time, size int) bool {
-	short := c.queuing(now) && !c.queue.late.all && c.queue.former == 0 // a long one counts only with a deficit
+	// A long queue counts only with a deficit. A short one that does not delay chunks is a route that has grown.
+	short := c.queuing(now) && !c.queue.possible() && !c.streamsKeepUp(now)
 	// A stream loses nothing, so the first copy of a chunk is probably in the queue.
 	needless := size > wire.PayloadMax && (c.queue.possible() || c.queue.recovery.Running(now))
 	if needless && c.queue.late.all && c.wasBacklogged(now) {

@@ -125,6 +125,9 @@ func (c *Control) OnAcked(now member.Time, id member.NodeID, ack Delivery) {
 func (c *Control) onChunkAcked(now, sent member.Time) {
 	c.drain.postpone(now) // streams go on sending what they have taken
 	c.backlog.moved = now
+	if now.Sub(sent) <= quickTrips*c.overall.Timeout() {
+		c.backlog.quick.Start(now, c.periods(freshPeriods))
+	}
 	if now.Sub(sent) <= c.overall.Timeout() && !c.deficit.verdict.Running(now) {
 		c.earn(now)
 	}

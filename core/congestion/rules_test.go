@@ -524,3 +524,31 @@ func TestStarvationNeitherHidesNorImpliesAnOverload(t *testing.T) {
 		}
 	}
 }
+
+// A route that has grown by less than 100 ms looks like a short queue until it is learned.
+func TestQuickChunksShowThatAShortDelayIsNoFullLink(t *testing.T) {
+	ack := func(r *rig, took time.Duration) {
+		r.shortQueue()
+		r.onChunkAcked(r.now, r.now.Add(-took))
+	}
+	copies := func(r *rig) bool {
+		for range 100 {
+			r.SpendCopy(r.now, wire.ChunkSize)
+		}
+		return r.share() == 512 && r.Status(r.now).Refused == 0
+	}
+	waits := func(r *rig) bool {
+		r.OnStreamWait(r.now, peer(1), 3*time.Second)
+		r.OnStreamWait(r.now, peer(2), 3*time.Second)
+		return r.State(r.now) < Congested
+	}
+	for name, isHarmless := range map[string]func(*rig) bool{"copies": copies, "two stalled streams": waits} {
+		for took, want := range map[time.Duration]bool{40 * ms: true, time.Second: false} {
+			r := newRig()
+			ack(r, took)
+			if got := isHarmless(r); got != want {
+				t.Errorf("%s after a chunk that took %v: harmless = %t", name, took, got)
+			}
+		}
+	}
+}
