@@ -107,6 +107,7 @@ func (m *Machine) unwrap(now Time, in *Receive) {
 		m.routes.OnDetour(now, from.ID)
 		from.Lane = Datagram
 		m.receive(now, from, rest, in.Waited)
+		m.loader.OnDetour()
 	case err == nil && t == wire.TypeFragment && from.Lane == Datagram:
 		m.receiveFragment(now, from, body)
 	default:

@@ -166,14 +166,16 @@ type forJoin struct{ m *Machine }
 func (n forJoin) AddTime(now Time)                         { n.m.clocks.AddTime(now) }
 func (n forJoin) AdoptTime(now, asked Time, c *wire.Clock) { n.m.clocks.Adopt(now, asked, c) }
 func (n forJoin) SendSignature(to Peer)                    { n.m.metaSync.SendSignature(to) }
+func (n forJoin) MetadataPending(id member.NodeID) bool    { return n.m.metaSync.Pending(id) }
 func (n forJoin) OnFoundGone(now Time, id member.NodeID)   { n.m.confirm.OnFoundGone(now, id) }
 
-func (n forJoin) OnJoined(now Time, contact member.NodeID, took time.Duration) {
+func (n forJoin) OnJoined(now Time, contact Peer, took time.Duration) {
 	n.m.fetch.SetDelay(took)
-	n.m.sync.StartBurst(now, contact)
+	n.m.sync.StartBurst(now, contact.ID)
 	if n.m.loader.HasSynced() { // only this node can tell its members of the contact
 		n.m.gossip.rest.Stop()
 	}
+	n.m.contact.OnJoined(now, contact, n.m.loader.Status().Err == nil)
 }
 
 func (n forJoin) BeginAnswer(now Time, to member.NodeID, serves bool) {

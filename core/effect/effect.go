@@ -52,7 +52,7 @@ const (
 	LargeTest
 	// Knock has no payload. It only asks whether a connection can be made.
 	Knock
-	// Fixed is a datagram of a tunnel, to which nothing is added.
+	// Fixed is a datagram that takes no detour, and to which nothing is added.
 	Fixed
 	// Detoured is a datagram of Data that goes over a stream.
 	Detoured

@@ -35,7 +35,7 @@ func (j *Joiner) OnJoinAck(now member.Time, from effect.Peer, a *wire.JoinAck, w
 	}
 	j.out.Report(effect.Event{Kind: effect.JoinDone, ID: from.ID, Addr: ended.addr})
 	j.swim.DelayProbe(now)
-	j.node.OnJoined(now, from.ID, ended.took(now))
+	j.node.OnJoined(now, from, ended.took(now))
 	j.followNext(now)
 }
 

@@ -26,6 +26,7 @@ type Contact struct {
 	joiner   *Joiner // of this node, which may be joining too
 
 	rush
+	arrivals arrivals
 
 	// Reused.
 	joinAck wire.JoinAck
@@ -53,7 +54,7 @@ func (c *Contact) OnJoin(now member.Time, from effect.Peer, j *wire.Join) {
 	// If this join has begun a rush, the newcomers must be held before the next joiner is referred to one of them.
 	// The timer of a busy node may be seconds late.
 	c.reply.End(now)
-	c.updateFew(now)
+	c.arrive(now, arrival{peer: from, isNews: c.isNews(from.ID)})
 	c.Tick(now)
 }
 

@@ -23,10 +23,12 @@ type Node interface {
 	BeginAnswer(now member.Time, to member.NodeID, serves bool)
 	// SendSignature sends a contact the signature of this node's metadata, which the join did not have.
 	SendSignature(to effect.Peer)
+	// MetadataPending reports whether a member has announced metadata that has not arrived.
+	MetadataPending(id member.NodeID) bool
 	// OnFoundGone notes a member that a view lists as dead or left, so that no event says so.
 	OnFoundGone(now member.Time, id member.NodeID)
 	// OnJoined notes that the whole view of a contact has arrived, and how long the join took.
-	OnJoined(now member.Time, contact member.NodeID, took time.Duration)
+	OnJoined(now member.Time, contact effect.Peer, took time.Duration)
 }
 
 // Reply writes the answers of a [Contact], in batches if they are large. It writes one at a time.

@@ -40,8 +40,6 @@ const (
 	// RushMin is how many joins make a rush. Fewer are spread quickly by rumors and exchanges. With twice as
 	// many, the contact would send an eighth of all views when a thousand nodes join.
 	RushMin = 64
-	// fewMax is up to how many newcomers each is sent the next one at once. That costs the square of their number.
-	fewMax = 3
 	// transfersMax is how many answers of several batches keep a contact busy. More would only share its link.
 	transfersMax = 4
 	// candidatesMax is how many random members a busy contact considers for a referral.
@@ -174,8 +172,8 @@ func (c *Contact) pause(now member.Time) time.Duration {
 	return min(max(time.Duration(count)*roundShare, RoundMin), roundMax)
 }
 
-// Deadline returns when the next round is due.
-func (c *Contact) Deadline() member.Time { return c.round.Deadline() }
+// Deadline returns when Tick has something to do.
+func (c *Contact) Deadline() member.Time { return min(c.round.Deadline(), c.arrivals.deadline()) }
 
 // quiet returns for how long nobody is known to have joined. That counts up to the time at which the round was due,
 // since joins may be waiting unread if this node is late. Its contact may be late as well, so a node that is fed
@@ -187,8 +185,12 @@ func (c *Contact) quiet(now member.Time) time.Duration {
 	return c.round.Deadline().Sub(c.last)
 }
 
-// Tick makes a round, if one is due.
+// Tick makes an announcement or a round, if one is due.
 func (c *Contact) Tick(now member.Time) {
+	if c.rushed {
+		c.arrivals.dropWaiting()
+	}
+	c.tickArrivals(now)
 	if !c.round.Due(now) {
 		return
 	}
@@ -210,13 +212,6 @@ func (c *Contact) OnDigest(now member.Time, from effect.Peer) {
 	}
 }
 
-// updateFew tells the first newcomers of each other at once. The next push of rumors may be a whole interval away.
-func (c *Contact) updateFew(now member.Time) {
-	for i := 0; !c.rushed && len(c.all) <= fewMax && i < len(c.all)-1; i++ {
-		c.send(now, &c.all[i], false)
-	}
-}
-
 // update makes a round for one newcomer.
 func (c *Contact) update(now member.Time, to *newcomer, last bool) {
 	c.send(now, to, !last)
@@ -233,8 +228,11 @@ func (c *Contact) send(now member.Time, to *newcomer, hold bool) {
 		return
 	}
 	c.reply.Begin(to.peer)
+	told := c.arrivals.toldTo(now, to.peer.ID)
 	for ; to.has < c.swim.Len(); to.has++ {
-		c.reply.AddMember(now, c.swim.IDOf(to.has))
+		if id := c.swim.IDOf(to.has); !slices.Contains(told, id) {
+			c.reply.AddMember(now, id)
+		}
 	}
 	c.reply.SetHold(hold)
 	c.reply.End(now)

@@ -105,6 +105,9 @@ func (l *Loader) OnState(now member.Time, from effect.Peer, s *wire.SyncState) {
 	}
 }
 
+// OnDetour notes that the last payload only counted as a datagram, and came on a stream. So UDP may be blocked.
+func (l *Loader) OnDetour() { l.hasDatagrams = false }
+
 // keep stores a state that may change a decision.
 func (l *Loader) keep(now member.Time, from effect.Peer, s *wire.SyncState) {
 	o := catchup.Member{Report: reportOf(s), Contact: s.Kind == wire.SyncContact}
