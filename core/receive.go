@@ -213,7 +213,7 @@ func (m *Machine) onRecord(now Time, from Peer, rec *wire.Record, body []byte) {
 		m.admission.Refuse(now, from, rec)
 	} else {
 		m.admission.ReviewRefusal(rec.ID)
-		m.joiner.Hush(from)
+		m.joiner.OnRecord(from, rec.ID)
 	}
 }
 

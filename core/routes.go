@@ -105,9 +105,8 @@ func (m *Machine) unwrap(now Time, in *Receive) {
 	switch {
 	case err == nil && t == wire.TypeDetour && from.Lane == Stream:
 		m.routes.OnDetour(now, from.ID)
-		from.Lane = Datagram
+		from.Lane, from.Detoured = Datagram, true
 		m.receive(now, from, rest, in.Waited)
-		m.loader.OnDetour()
 	case err == nil && t == wire.TypeFragment && from.Lane == Datagram:
 		m.receiveFragment(now, from, body)
 	default:

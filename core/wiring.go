@@ -120,7 +120,7 @@ func (m *Machine) startParts(now Time, seq wire.Seq) {
 	})
 	m.joiner, m.contact = join.New(join.Config{
 		Node: forJoin{m}, Reply: m.sync.Reply(), Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Messages: m.messages,
-		Rumors: rumors, Incoming: &m.incoming, Out: out, Seq: seq,
+		Rumors: rumors, Incoming: &m.incoming, Out: out, Seq: seq, PayloadMax: cfg.PayloadMax,
 	})
 	m.fetch = fetch.New(fetch.Config{
 		Node: forFetch{m}, ID: cfg.ID, Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Ledger: m.ledger, Incoming: &m.incoming, Out: out,
@@ -163,11 +163,11 @@ func (n forAdmission) FailJoinsAt(now Time, at netip.AddrPort, e Event) {
 // forJoin implements [join.Node].
 type forJoin struct{ m *Machine }
 
-func (n forJoin) AddTime(now Time)                         { n.m.clocks.AddTime(now) }
-func (n forJoin) AdoptTime(now, asked Time, c *wire.Clock) { n.m.clocks.Adopt(now, asked, c) }
-func (n forJoin) SendSignature(to Peer)                    { n.m.metaSync.SendSignature(to) }
-func (n forJoin) MetadataPending(id member.NodeID) bool    { return n.m.metaSync.Pending(id) }
-func (n forJoin) OnFoundGone(now Time, id member.NodeID)   { n.m.confirm.OnFoundGone(now, id) }
+func (n forJoin) AddTime(now Time)                             { n.m.clocks.AddTime(now) }
+func (n forJoin) AdoptTime(now, asked Time, c *wire.Clock)     { n.m.clocks.Adopt(now, asked, c) }
+func (n forJoin) SendSignature(to Peer)                        { n.m.metaSync.SendSignature(to) }
+func (n forJoin) MetadataFits(id member.NodeID, room int) bool { return n.m.metaSync.Fits(id, room) }
+func (n forJoin) OnFoundGone(now Time, id member.NodeID)       { n.m.confirm.OnFoundGone(now, id) }
 
 func (n forJoin) OnJoined(now Time, contact Peer, took time.Duration) {
 	n.m.fetch.SetDelay(took)

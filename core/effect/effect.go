@@ -290,4 +290,6 @@ type Peer struct {
 	ID   member.NodeID
 	Addr netip.AddrPort
 	Lane Lane
+	// Detoured marks a datagram that came on a stream, and so does not show that UDP works.
+	Detoured bool
 }

@@ -287,6 +287,14 @@ func (m *Machine) Introduce(now member.Time, id member.NodeID) {
 	}
 }
 
+// RecordSize returns the size of the message with the record of a member, or 0 if that is unknown.
+func (m *Machine) RecordSize(id member.NodeID) int {
+	if e, known := m.table.find(id); known {
+		return wire.Size(len(e.SignedRecord))
+	}
+	return 0
+}
+
 // WantsRecord reports whether a stamp of another node belongs to a record that is missing
 // here.
 func (m *Machine) WantsRecord(s *wire.Stamp) bool {

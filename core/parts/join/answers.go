@@ -111,9 +111,12 @@ func (j *Joiner) goBack(now member.Time, one *attempt) {
 	j.ask(now, one)
 }
 
-// Hush drops the rumor of a member that answers in place of the contact. The cluster knows that member, and
-// each push would cost a session.
-func (j *Joiner) Hush(from effect.Peer) {
+// OnRecord notes a record, which may be a part of a view. It drops the rumor of a member that answers in place of
+// the contact. The cluster knows that member, and each push would cost a session.
+func (j *Joiner) OnRecord(from effect.Peer, id member.NodeID) {
+	if id != from.ID && id != j.swim.IDOf(0) {
+		j.knowsOthers = from.ID
+	}
 	if slices.ContainsFunc(j.open, func(one attempt) bool { return one.referral != nil && one.at() == from.Addr }) {
 		j.out.Rumors = slices.DeleteFunc(j.out.Rumors, func(r effect.Rumor) bool { return r.Key.Subject == from.ID })
 	}

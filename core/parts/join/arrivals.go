@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // This file makes a new or restarted node known at once. Its rumor would reach the last members only after several
@@ -30,7 +31,7 @@ type arrival struct {
 const (
 	// announceMax is the size of the largest cluster in which one member tells all others.
 	announceMax = 2 * RushMin
-	// metadataMax is the most metadata that it sends them. More spreads with the rumor, so that all share the work.
+	// metadataMax is the most metadata that it sends them on streams. More spreads with the rumor, so that all share the work.
 	metadataMax = 4 << 10
 	// fewMax is up to how many arrivals are announced one by one. That costs the square of their number.
 	fewMax = 3
@@ -40,10 +41,11 @@ const (
 	restMin = 5 * time.Millisecond
 )
 
-// OnJoined notes a node that has answered a join of this one. Only a ready node announces it. When all restart
-// together, each has several contacts, and those are announced by their own.
+// OnJoined notes a node that has answered a join of this one. Only the first that has met it announces it, and
+// only if that is ready. When all restart together, each has several contacts, and those are announced by their own.
 func (c *Contact) OnJoined(now member.Time, p effect.Peer, isReady bool) {
-	c.arrive(now, arrival{peer: p, isNews: isReady && c.isNews(p.ID)})
+	isFirst := c.joiner.knowsOthers != p.ID
+	c.arrive(now, arrival{peer: p, isNews: isReady && isFirst && c.isNews(p.ID)})
 }
 
 // arrive notes an arrival, which the next Tick announces.
@@ -70,17 +72,20 @@ func (c *Contact) arrive(now member.Time, one arrival) {
 
 // isNews reports whether this step has begun the rumor of a member, and this node can afford to tell all others.
 func (c *Contact) isNews(id member.NodeID) bool {
-	if !slices.ContainsFunc(c.out.Rumors, func(r effect.Rumor) bool { return r.Key.Subject == id }) {
-		return false
+	room := metadataMax
+	if c.swim.Live()-1 <= fewMax {
+		room = wire.FrameTarget
 	}
-	d := c.metadata.Delta(id, 0, 0, metadataMax)
-	isSmall := d == nil || (d.To == d.Latest && d.Size() <= metadataMax)
-	return (isSmall && !c.node.MetadataPending(id)) || c.swim.Live()-1 <= fewMax
+	isRumor := slices.ContainsFunc(c.out.Rumors, func(r effect.Rumor) bool { return r.Key.Subject == id })
+	return isRumor && c.node.MetadataFits(id, room)
 }
 
 // tickArrivals announces the nodes that wait for that. The pauses grow, so that a crowd shares a few frames.
 func (c *Contact) tickArrivals(now member.Time) {
 	a := &c.arrivals
+	if c.rushed { // its rounds take over
+		a.all = a.all[:a.announced]
+	}
 	if now < a.deadline() {
 		return
 	}
@@ -115,6 +120,10 @@ func (c *Contact) tellOthers(now member.Time, news []member.NodeID) {
 	if len(news) == 0 || len(news) > fewMax || c.swim.Live() > announceMax {
 		return
 	}
+	// An advert in place of the metadata would make all ask this node at once.
+	news = slices.DeleteFunc(news, func(id member.NodeID) bool {
+		return !c.node.MetadataFits(id, c.payloadMax-c.swim.RecordSize(id))
+	})
 	for _, to := range c.swim.AppendLive(nil) {
 		v, _ := c.swim.Lookup(to.ID)
 		hasStream := func(one arrival) bool { return one.peer.ID == to.ID && one.stream.Running(now) }
@@ -150,9 +159,6 @@ func (a *arrivals) toldTo(now member.Time, id member.NodeID) []member.NodeID {
 	}
 	return nil
 }
-
-// dropWaiting leaves the nodes that were not announced yet to the rounds of a rush.
-func (a *arrivals) dropWaiting() { a.all = a.all[:a.announced] }
 
 func (a *arrivals) deadline() member.Time {
 	if a.announced < len(a.all) {

@@ -25,6 +25,8 @@ type Contact struct {
 	out      *effect.Out
 	joiner   *Joiner // of this node, which may be joining too
 
+	payloadMax int
+
 	rush
 	arrivals arrivals
 

@@ -23,8 +23,8 @@ type Node interface {
 	BeginAnswer(now member.Time, to member.NodeID, serves bool)
 	// SendSignature sends a contact the signature of this node's metadata, which the join did not have.
 	SendSignature(to effect.Peer)
-	// MetadataPending reports whether a member has announced metadata that has not arrived.
-	MetadataPending(id member.NodeID) bool
+	// MetadataFits reports whether all metadata of a member is here, and takes at most room bytes.
+	MetadataFits(id member.NodeID, room int) bool
 	// OnFoundGone notes a member that a view lists as dead or left, so that no event says so.
 	OnFoundGone(now member.Time, id member.NodeID)
 	// OnJoined notes that the whole view of a contact has arrived, and how long the join took.
@@ -62,6 +62,8 @@ type Config struct {
 	Incoming *flow.Receiver // the transfers of members to this node
 	Out      *effect.Out
 	Seq      wire.Seq // random; the numbers of joins follow it
+
+	PayloadMax int // of a datagram
 }
 
 // New returns both sides for a node at which no join is open.
@@ -69,7 +71,7 @@ func New(cfg Config) (*Joiner, *Contact) {
 	j := &Joiner{node: cfg.Node, swim: cfg.Swim, messages: cfg.Messages, rumors: cfg.Rumors, out: cfg.Out, seq: cfg.Seq}
 	return j, &Contact{
 		node: cfg.Node, reply: cfg.Reply, swim: cfg.Swim, metadata: cfg.Metadata, facts: cfg.Facts, messages: cfg.Messages,
-		rumors: cfg.Rumors, incoming: cfg.Incoming, out: cfg.Out, joiner: j,
+		rumors: cfg.Rumors, incoming: cfg.Incoming, out: cfg.Out, joiner: j, payloadMax: cfg.PayloadMax,
 	}
 }
 

@@ -29,6 +29,8 @@ type Joiner struct {
 	lacksView bool         // joins are open, and none was accepted since the last began
 	missed    bool         // an answer or a referral was dropped, since its sender is listed as gone
 
+	knowsOthers member.NodeID // the last that has sent the record of a third node, since the last join began
+
 	rejectedBy member.NodeID // the last member that rejected this node
 	reason     string        // the reason that it gave
 }
@@ -147,7 +149,7 @@ func (j *Joiner) nextSeq(insist bool) wire.Seq {
 
 // ask begins a round trip with the node at which a join is.
 func (j *Joiner) ask(now member.Time, one *attempt) {
-	one.asked = now
+	one.asked, j.knowsOthers = now, member.NodeID{}
 	j.send(now, one)
 }
 

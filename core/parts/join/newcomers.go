@@ -187,9 +187,6 @@ func (c *Contact) quiet(now member.Time) time.Duration {
 
 // Tick makes an announcement or a round, if one is due.
 func (c *Contact) Tick(now member.Time) {
-	if c.rushed {
-		c.arrivals.dropWaiting()
-	}
 	c.tickArrivals(now)
 	if !c.round.Due(now) {
 		return

@@ -90,7 +90,7 @@ func (l *Loader) OnState(now member.Time, from effect.Peer, s *wire.SyncState) {
 			l.add(wire.SyncNotice)
 		}
 	case wire.SyncNotice:
-		l.hasDatagrams = l.hasDatagrams || from.Lane == effect.Datagram
+		l.hasDatagrams = l.hasDatagrams || (from.Lane == effect.Datagram && !from.Detoured)
 		if from.ID == l.answering {
 			l.answer = reportOf(s)
 		}
@@ -104,9 +104,6 @@ func (l *Loader) OnState(now member.Time, from effect.Peer, s *wire.SyncState) {
 		l.keep(now, from, s)
 	}
 }
-
-// OnDetour notes that the last payload only counted as a datagram, and came on a stream. So UDP may be blocked.
-func (l *Loader) OnDetour() { l.hasDatagrams = false }
 
 // keep stores a state that may change a decision.
 func (l *Loader) keep(now member.Time, from effect.Peer, s *wire.SyncState) {

@@ -59,6 +59,12 @@ func (d *Syncer) happened(id member.NodeID, kinds ...effect.Kind) bool {
 	return slices.ContainsFunc(d.out.Events, func(e effect.Event) bool { return e.ID == id && slices.Contains(kinds, e.Kind) })
 }
 
+// Fits reports whether all metadata of a member is here, and takes at most room bytes.
+func (d *Syncer) Fits(id member.NodeID, room int) bool {
+	_, isAdvert := d.within(id, room).(*wire.Advert)
+	return !isAdvert
+}
+
 // within returns a message with all metadata of a member, if that is here and fits into room bytes.
 // Otherwise it returns an announcement of the metadata, or nil if there is none.
 func (d *Syncer) within(id member.NodeID, room int) wire.Message {
