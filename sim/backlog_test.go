@@ -112,6 +112,26 @@ func TestABurstFindsALongerRouteWithinAFewRoundTrips(t *testing.T) {
 	until(t, c, time.Second, "the burst has arrived", showKey(c, span(0, 8), putMany(t, c, 0, 200, 1000)))
 }
 
+// The limit is the time on a route that was always as long.
+func TestWritesAfterARestKnowALongerRoute(t *testing.T) {
+	for seed := range uint64(4) {
+		c := formed(t, 4, seed)
+		c.SetNetwork(Network{Latency: 160 * time.Millisecond})
+		c.Run(8 * time.Second)
+		for i := range 20 {
+			key := fmt.Sprint("k", i)
+			putAndConfirm(c, i%2, key, strings.Repeat("x", 5000))
+			c.After(1200*time.Millisecond, func() {
+				if !showKey(c, span(0, 4), key)() {
+					t.Errorf("seed %d: write %d is late", seed, i)
+				}
+			})
+			c.Run(300 * time.Millisecond)
+		}
+		c.Run(time.Second)
+	}
+}
+
 func TestABacklogOnALongNarrowLinkDelaysNoOtherWriter(t *testing.T) {
 	c := newCluster(t, Options{Nodes: 6, Seed: 1, Network: Network{Latency: 20 * time.Millisecond}})
 	c.ShareLink(span(0, 6), Link{Bandwidth: 250_000, Queue: 4 * time.Second})

@@ -149,3 +149,13 @@ func (c *Control) Standing(now member.Time) time.Duration {
 	}
 	return min(trip, c.periods(unansweredPeriods))
 }
+
+// SteadyDelay returns the round trip if it has risen in one step, and nothing shows a full link; otherwise 0.
+// A queue builds up, so its first late answers are much quicker than the rest. After a step, the first has taken the longer route at least one way.
+func (c *Control) SteadyDelay(now member.Time) time.Duration {
+	q := &c.queue
+	if c.State(now) != Delayed || !q.late.all || c.deficit.verdict.Running(now) || c.overall.Mean > 2*q.least {
+		return 0
+	}
+	return min(q.least, c.overall.Mean)
+}

@@ -33,6 +33,9 @@ func (m *minTrip) onSample(d time.Duration) {
 	}
 }
 
+// onSteadyDelay takes a delay that all answers have. After a rest it needs no drain, since no writes can have caused it.
+func (m *minTrip) onSteadyDelay(d time.Duration) { m.value = max(m.value, d) }
+
 // doubt schedules a drain. wall is in nanoseconds since 1970.
 func (m *minTrip) doubt(now member.Time, wall int64) {
 	m.drain.Hasten(now.Add(drainEvery - time.Duration(wall)%drainEvery))

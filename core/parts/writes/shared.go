@@ -19,6 +19,7 @@ type shared struct {
 	blocked bool         // the window had no room, and no receipt has come since
 	late    bool         // the broadcast machine had none
 	foreign effect.Timer // runs while the batches of other writers may cause a queue
+	busy    effect.Timer // runs for drainEvery after such a batch, or one of this node
 
 	// review runs from when the window is first full until the backlog is empty. reviewed is the last write that there was
 	// at its last start.
@@ -92,10 +93,29 @@ func (s *shared) onAck(now member.Time, broadcast uint64) {
 	}
 }
 
+// onBatch notes a batch of any writer.
+func (s *shared) onBatch(now member.Time, bytes int, isOwn bool) {
+	if bytes < windowMin/2 {
+		return
+	}
+	s.busy.Start(now, drainEvery)
+	if !isOwn {
+		s.foreign.Start(now, reviewEvery)
+	}
+}
+
+// hasRested reports whether all writers have lately sent too little for a queue.
+func (s *shared) hasRested(now member.Time) bool {
+	return !s.busy.Running(now) && s.window.load() < windowMin/2
+}
+
 // publishShared publishes the batches that are due and have room.
 func (w *Broadcaster) publishShared(now member.Time) {
 	s := &w.shared
 	s.window.trip.onSample(w.control.Overall().Mean)
+	if s.hasRested(now) {
+		s.window.trip.onSteadyDelay(w.control.SteadyDelay(now))
+	}
 	if now >= s.window.deadline() {
 		s.window.tick(now)
 		s.blocked = false
@@ -209,6 +229,7 @@ func (w *Broadcaster) publishBatch(now member.Time) {
 		return
 	}
 	s.window.onSent(now, flight{broadcast: number, first: s.backlog.entries[0].Dot().Seq, bytes: bytes})
+	s.onBatch(now, bytes, true)
 	if bytes > 0 {
 		w.node.OnPublished(now, number, entries[len(entries)-1].Dot().Seq)
 		w.verifier.onSent(sentBatch{number, entries[0].Dot().Seq - 1, entries[len(entries)-1].Dot().Seq})
@@ -260,7 +281,7 @@ func (w *Broadcaster) overtake(now member.Time) {
 func (w *Broadcaster) handOver(now member.Time) {
 	s := &w.shared
 	w.node.OnPublished(now, 0, s.backlog.entries[len(s.backlog.entries)-1].Dot().Seq)
-	*s = shared{window: s.window, batch: s.batch}
+	*s = shared{window: s.window, batch: s.batch, busy: s.busy}
 }
 
 // sharedDue returns when publishShared has something to do.

@@ -173,9 +173,7 @@ func (w *Broadcaster) OnMember(now member.Time, e *effect.Event) {
 // take applies the writes of a broadcast. It reports whether readers on this node now find all of
 // them, which the receipt then says. Other members get them from the broadcast itself.
 func (w *Broadcaster) take(now member.Time, e *effect.Event) bool {
-	if len(e.Value) >= windowMin/2 {
-		w.shared.foreign.Start(now, reviewEvery)
-	}
+	w.shared.onBatch(now, len(e.Value), false)
 	found := true
 	for batch := e.Value; len(batch) > 0; {
 		t, body, rest, err := wire.Next(batch)
