@@ -26,9 +26,11 @@ type offering struct {
 	timely []int // deliveries, by origin
 }
 
-func newOffering(t *testing.T, nodes int) *offering {
+func newOffering(t *testing.T, nodes int) *offering { return seededOffering(t, nodes, 1) }
+
+func seededOffering(t *testing.T, nodes int, seed uint64) *offering {
 	o := &offering{timely: make([]int, nodes)}
-	o.Cluster = newCluster(t, Options{Nodes: nodes, Seed: 1, Observe: func(_ int, now time.Duration, e *core.Event) {
+	o.Cluster = newCluster(t, Options{Nodes: nodes, Seed: seed, Observe: func(_ int, now time.Duration, e *core.Event) {
 		if e.Kind == effect.MessageReceived && now-time.Duration(binary.BigEndian.Uint64(e.Value)) <= offerDeadline {
 			origin, _ := o.Index(e.ID)
 			o.timely[origin]++
@@ -429,13 +431,15 @@ func TestASurgeLetsADatagramOfMessagesPassHoweverTheCallsAreSpaced(t *testing.T)
 
 func TestHeavyLossWithJitterIsNoOverload(t *testing.T) {
 	testsize.Slow(t)
-	o, origins := newOffering(t, 5), span(0, 3)
-	o.SetNetwork(Network{Latency: 15 * time.Millisecond})
-	o.Run(40 * time.Second)
-	o.SetNetwork(Network{Latency: 15 * time.Millisecond, Jitter: 25 * time.Millisecond, Loss: 0.42})
-	o.offer(origins, 120)
-	if got := o.goodput(origins, 20*time.Second); got < 110 {
-		t.Errorf("%.0f of 120 messages a second pass", got)
+	for seed := range uint64(10) {
+		o, origins := seededOffering(t, 5, seed), span(0, 3)
+		o.SetNetwork(Network{Latency: 15 * time.Millisecond})
+		o.Run(40 * time.Second)
+		o.SetNetwork(Network{Latency: 15 * time.Millisecond, Jitter: 25 * time.Millisecond, Loss: 0.42})
+		o.offer(origins, 120)
+		if got := o.goodput(origins, 20*time.Second); got < 110 {
+			t.Errorf("seed %d: %.0f of 120 messages a second pass", seed, got)
+		}
 	}
 }
 

@@ -18,7 +18,7 @@ type backlog struct {
 
 	last   answer       // on any stream
 	moved  member.Time  // when that came, or the ack of a chunk
-	quick  effect.Timer // runs after a chunk has taken no more than quickTrips round trips
+	quick  effect.Timer // runs after a chunk has taken no more than quickTrips timeouts of a datagram
 	passed member.Time  // when the last ping was sent that a stream has answered promptly
 }
 

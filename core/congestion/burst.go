@@ -17,6 +17,7 @@ type burst struct {
 	newest   member.Time   // the latest time at which a datagram was sent that has been answered
 	queued   time.Duration // how much longer it took than the shortest one of its peer; at most slack
 	usual    time.Duration // the moving average of that
+	lasting  time.Duration // the same over some dozens
 	least    time.Duration // about the shortest of some dozens; jitter leaves it small
 
 	slowFrame effect.Timer // see OnProgress
@@ -33,15 +34,19 @@ func (b *burst) noteAnswer(now, sent member.Time) {
 }
 
 // noteWait notes how long an answer has waited in queues. A stall may be the peer's own, so it is not usual.
-func (b *burst) noteWait(queued time.Duration, stall bool) {
+func (b *burst) noteWait(queued time.Duration, stall, exact bool) {
 	b.queued = min(max(queued, 0), slack)
 	if b.queued < queueSign {
 		b.passed = b.answered
 	}
 	if !stall {
 		b.usual += (b.queued - b.usual) / 8
+		b.lasting += (b.queued - b.lasting) / 32
 	}
-	b.least = min(b.queued, b.least+(b.queued-b.least)/32)
+	if exact { // answers to copies count only if they are slow, so they would hide the jitter
+		b.least += (b.queued - b.least) / 32
+	}
+	b.least = min(b.least, b.queued)
 }
 
 // longest returns how long the queue of a link gets when several nodes send at once; 0 if answers usually do not wait.
@@ -71,8 +76,8 @@ func (c *Control) Unqueued(now member.Time) bool {
 	return c.burst.queued < queueSign && now.Sub(c.burst.answered) < c.periods(2)
 }
 
-// steady reports whether all answers wait about equally long, as behind a full queue.
-func (b *burst) steady() bool { return 3*b.least >= 2*b.usual }
+// steady reports whether all answers wait about equally long, as behind a full queue. Under jitter, a few of them do so by chance.
+func (b *burst) steady() bool { return 3*b.least >= 2*max(b.usual, b.lasting) }
 
 // jitters reports whether the waits of answers are more likely the jitter of their route than a full queue: they
 // vary much, and the route itself takes a quarter of a round trip or more.

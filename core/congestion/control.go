@@ -104,7 +104,7 @@ func (c *Control) measure(now member.Time, id member.NodeID, sent member.Time, e
 		return
 	}
 	if own := overtaken && c.stallsOf(now, p) != nil; !own && !detoured { // otherwise others do not pass that queue
-		c.burst.noteWait(took-p.shortest, p.stalls != nil && p.stalls.last == now)
+		c.burst.noteWait(took-p.shortest, p.stalls != nil && p.stalls.last == now, exact)
 	}
 }
 

@@ -27,6 +27,13 @@ type scouts struct {
 // scoutPeriods is the first pause between two scouts.
 const scoutPeriods = 4
 
+// onAnswer halves the first pause. That allows for a handshake which is still being repeated, and this one has ended.
+func (s *scouts) onAnswer() {
+	if s.count == 1 {
+		s.pause.Hasten(s.last.Add(s.pause.End().Sub(s.last) / 2))
+	}
+}
+
 // lostPeriods is after how long answers that have not come count as lost.
 const lostPeriods = 4
 
@@ -130,6 +137,7 @@ func (c *Control) SpendScout(now member.Time) bool {
 // stays small, since the link is as narrow for streams.
 func (c *Control) OnScoutAnswer(now, sent member.Time) (passed bool) {
 	q := &c.queue
+	c.scouts.onAnswer()
 	overtook := c.burst.newest < sent || c.received < sent
 	stillQueued := c.burst.answered > sent && c.burst.queued >= queueSign
 	quick := now.Sub(sent) < slack+q.least*3/4 && !stillQueued
@@ -142,7 +150,7 @@ func (c *Control) OnScoutAnswer(now, sent member.Time) (passed bool) {
 	c.overall = RoundTrip{}
 	c.overall.Add(now.Sub(sent))
 	c.emptied = now
-	c.burst.queued, c.burst.usual, c.burst.least = 0, 0, 0
+	c.burst.queued, c.burst.usual, c.burst.lasting, c.burst.least = 0, 0, 0, 0
 	c.budget.saved = bucket{reserve, now}
 	return true
 }
