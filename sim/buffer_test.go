@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -113,5 +114,27 @@ func TestLostAcksHoldBackNoLargeMessageOnALongRoute(t *testing.T) {
 			t.Fatalf("%d calls wait at %v", waiting, c.Now())
 		}
 		c.Run(50 * time.Millisecond)
+	}
+}
+
+// The others need 100 s for these messages, and the slow member 25 minutes.
+func TestAMemberBehindANarrowLinkDoesNotSetThePace(t *testing.T) {
+	testsize.Slow(t)
+	for seed := range uint64(8) {
+		c := formed(t, 5, seed)
+		c.ShareLink(span(0, 4), Link{Bandwidth: 1e6, Queue: 400 * time.Millisecond})
+		c.ShareLink(span(4, 5), Link{Bandwidth: 20_000})
+		callInTurn(c, 0, 500, make([]byte, 60_000))
+		until(t, c, 240*time.Second, fmt.Sprint("all are accepted with seed ", seed), func() bool { return c.Stats().Published == 500 })
+	}
+}
+
+func TestAMemberBehindANarrowLinkGetsABurstOfLargeMessages(t *testing.T) {
+	testsize.Slow(t)
+	for seed, size := range []int{500_000, 3_000_000} {
+		c, count := formed(t, 5, uint64(seed)), 6_000_000/size
+		c.ShareLink(span(4, 5), Link{Bandwidth: 40_000})
+		callInTurn(c, 0, count, make([]byte, size))
+		until(t, c, 10*time.Minute, fmt.Sprint("all arrive with ", size, " bytes"), func() bool { return int(c.Stats().Delivered) == 4*count })
 	}
 }

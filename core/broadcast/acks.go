@@ -64,6 +64,7 @@ func (tr *tree) acked(now member.Time, l *link, which wire.Lane, p *piece, kind 
 	lane := &l.lanes[which]
 	if which == wire.LaneBulk {
 		lane.congestion.acked(now, p)
+		tr.links.sampleThroughput(now, l, p)
 		tr.receipts.onChunkAcked(now, p)
 		tr.links.window.onAwaited(now, l, p.broadcast)
 		tr.cfg.Congestion.OnStreamWait(now, l.peer.ID, now.Sub(p.sent))

@@ -46,7 +46,8 @@
 //	tree      the spans of IDs and their delegates, and what to do when         tree.go, push.go,
 //	          a delegate is silent                                              acks.go, zones.go,
 //	                                                                            handout.go, slow.go,
-//	                                                                            detour.go, rollback.go
+//	                                                                            narrow.go, detour.go,
+//	                                                                            rollback.go
 //
 // There are three exceptions to the order. window asks links how far the peers lag.
 // intake tells digests which broadcasts are new, and repairs

@@ -52,6 +52,7 @@ type link struct {
 	handed     uint64      // up to which handouts.total it has had its share of chunks (tree)
 	movesUntil member.Time // its stream makes progress, so a late chunk is still on its way
 	lag        lag         // (window)
+	throughput throughput
 	slowUntil  member.Time // until when it is given chunks to pass on only if no other can take them (tree)
 
 	// While answering runs, the answers to the peer's pulls for these origins are still in a queue (repairs).

@@ -15,8 +15,8 @@ import (
 // to keep it, and only until its later ones take half of its window. So that half is a send buffer, as in TCP: while a
 // member waits for its oldest message, it has no room for another.
 //
-// Slow members must not hold back the others. So a message is owed only if it has lately met an overload, and only
-// for slowTimes as long as many members lag.
+// Slow members must not hold back the others. So a message is owed only if it has lately met an overload, only
+// for slowTimes as long as many members lag, and not to a peer behind a narrow link of its own.
 type owed struct {
 	total      uint32        // what all broadcasts of this node have taken in the window; it wraps around
 	overloaded member.Time   // when a link or the room for unfinished broadcasts was last seen to be full
@@ -61,7 +61,7 @@ func (o *owed) tick(now member.Time) {
 
 // owe notes that a member lacks a broadcast. That counts for twice its age: the slower a transfer, the rarer are its signs.
 func (w *window) owe(now member.Time, l *link, b *broadcast) {
-	if w.cfg.Batched || !w.isOwn(b) {
+	if w.cfg.Batched || !w.isOwn(b) || l.isNarrow(now) {
 		return
 	}
 	o := &w.owed

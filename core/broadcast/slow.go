@@ -42,7 +42,7 @@ func (p *piece) holdsUp() bool {
 
 // relieve gives the spans of a peer's chunks to others, if one of the chunks shows the peer to be slow.
 func (tr *tree) relieve(now member.Time, l *link, p *piece) {
-	if !p.holdsUp() || now.Sub(p.sent) < tr.links.pace.limit() || tr.isBacklogged() {
+	if !p.holdsUp() || now.Sub(p.sent) < tr.links.pace.limit() || (tr.isBacklogged() && !l.isNarrow(now)) {
 		return
 	}
 	if now >= l.slowUntil && tr.manyAreSlow(now) {
@@ -77,10 +77,14 @@ func (tr *tree) dropLate(now member.Time, l *link) {
 	if tr.cfg.Superseded != nil && lane.waiting() > 0 && lane.slow {
 		patience = slowMin
 	}
+	blocks := tr.holdsPublisher(now, l) // the peer can pull them for as long as they are kept
+	if blocks {
+		patience /= 4
+	}
 	for n, end := lane.unsent, lane.next; n != end; n++ {
 		switch p := lane.at(n); {
 		case p.state != queued || p.kind != relayPiece:
-		case p.broadcast.kept && !tr.cfg.Batched, now.Sub(p.broadcast.born) < patience && now >= lane.spared:
+		case p.broadcast.kept && !tr.cfg.Batched && !blocks, now.Sub(p.broadcast.born) < patience && now >= lane.spared:
 			return
 		default:
 			if tr.cfg.Superseded != nil {
