@@ -130,6 +130,10 @@ func (c *Control) backlogged(now member.Time) bool { return now < c.backlog.unti
 // OnDetourBacklog notes that the datagrams to most peers have waited on streams for some time. That is a deficit, which the
 // delivery rate would show much later, since the acks wait, too.
 func (c *Control) OnDetourBacklog(now member.Time, waited time.Duration) {
+	udpIsPrompt := now.Sub(c.received) < slack && now.Sub(c.queue.prompt) < c.periods(freshPeriods) && !c.shortQueueStands(now)
+	if udpIsPrompt { // so the link has room, and TCP is only repairing losses
+		return
+	}
 	c.onMeasuredDeficit(now, min(waited, c.cfg.Period))
 	c.becomeDelayed(now)
 	c.collapse(now)

@@ -47,6 +47,9 @@ const unansweredPeriods = 10
 // noteLate notes a late answer, and reports whether the queue stands.
 func (c *Control) noteLate(now member.Time, id member.NodeID, took time.Duration) bool {
 	q := &c.queue
+	if q.prompt.Sub(now.Add(-took)) > c.overall.Timeout()+slack { // a prompt answer has overtaken it, and a queue keeps the order
+		return false
+	}
 	if q.late.first.IsZero() {
 		q.least, q.began = took, now.Add(-took)
 	}
@@ -149,6 +152,9 @@ func (c *Control) Standing(now member.Time) time.Duration {
 	}
 	return min(trip, c.periods(unansweredPeriods))
 }
+
+// HasDelay reports whether answers take much longer than they once did.
+func (c *Control) HasDelay() bool { return c.queue.possible() }
 
 // SteadyDelay returns the round trip if it has risen in one step, and nothing shows a full link; otherwise 0.
 // A queue builds up, so its first late answers are much quicker than the rest. After a step, the first has taken the longer route at least one way.

@@ -27,7 +27,7 @@ type scouts struct {
 // scoutPeriods is the first pause between two scouts.
 const scoutPeriods = 4
 
-// onAnswer halves the first pause. That allows for a handshake which is still being repeated, and this one has ended.
+// onAnswer halves the first pause. The full one allows for a handshake that is still being repeated, and an answer shows that it has ended.
 func (s *scouts) onAnswer() {
 	if s.count == 1 {
 		s.pause.Hasten(s.last.Add(s.pause.End().Sub(s.last) / 2))
