@@ -162,11 +162,18 @@ func TestQueriesKeepNoPublisherWaiting(t *testing.T) {
 // The client waits for each answer, and would write five times or more what the link carries.
 func TestAWriterOfLargeValuesFollowsItsLink(t *testing.T) {
 	testsize.Large(t)
+	for seed := range uint64(4) {
+		followLink(t, seed)
+	}
+}
+
+func followLink(t *testing.T, seed uint64) {
+	t.Helper()
 	for name, limit := range map[string]func(*Cluster){
 		"shared": func(c *Cluster) { c.ShareLink(span(0, 6), Link{Bandwidth: 80_000, Queue: 500 * time.Millisecond}) },
 		"own":    func(c *Cluster) { c.SetLink(0, Link{Bandwidth: 32_000, Queue: 200 * time.Millisecond}) },
 	} {
-		c, writes := formed(t, 6, 1), 0
+		c, writes := formed(t, 6, seed), 0
 		limit(c)
 		value := strings.Repeat("v", 20_000)
 		for end := c.Now() + 2*time.Minute; c.Now() < end; c.Run(250 * time.Millisecond) {

@@ -1,18 +1,20 @@
 package writes
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// minTrip is the round trip without the queue that writes cause. It falls with any shorter sample, and rises only by a
+// minTrip is the round trip without the queue that writes cause. It falls with any shorter sample, and rises for good only by a
 // test, as in BBR's ProbeRTT: a writer whose window has stopped growing lets it drain, and sends probes, which are empty batches. A delay
 // that remains is that of the route or of foreign traffic, and to send less would not help.
 type minTrip struct {
-	value time.Duration // 0: unknown
-	drain effect.Timer  // from when it is due, a backlog waits for the probes
+	value  time.Duration // 0: unknown
+	tested time.Duration // the value before it was assumed; 0 if it was not
+	drain  effect.Timer  // from when it is due, a backlog waits for the probes
 
 	probes int           // of this drain that were late
 	least  time.Duration // the shortest of those
@@ -33,8 +35,18 @@ func (m *minTrip) onSample(d time.Duration) {
 	}
 }
 
-// onSteadyDelay takes a delay that all answers have. After a rest it needs no drain, since no writes can have caused it.
-func (m *minTrip) onSteadyDelay(d time.Duration) { m.value = max(m.value, d) }
+// assume raises the value without a test, until retract or the next test.
+func (m *minTrip) assume(d time.Duration) {
+	if d > m.value {
+		m.tested, m.value = cmp.Or(m.tested, m.value), d
+	}
+}
+
+func (m *minTrip) retract() {
+	if m.tested != 0 {
+		m.tested, m.value = 0, min(m.tested, m.value)
+	}
+}
 
 // doubt schedules a drain. wall is in nanoseconds since 1970.
 func (m *minTrip) doubt(now member.Time, wall int64) {

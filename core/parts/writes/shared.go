@@ -19,7 +19,7 @@ type shared struct {
 	blocked bool         // the window had no room, and no receipt has come since
 	late    bool         // the broadcast machine had none
 	foreign effect.Timer // runs while the batches of other writers may cause a queue
-	busy    effect.Timer // runs for drainEvery after such a batch, or one of this node
+	busy    effect.Timer // runs for drainEvery after a batch of any writer that may cause one
 
 	// review runs from when the window is first full until the backlog is empty. reviewed is the last write that there was
 	// at its last start.
@@ -104,18 +104,24 @@ func (s *shared) onBatch(now member.Time, bytes int, isOwn bool) {
 	}
 }
 
-// hasRested reports whether all writers have lately sent too little for a queue.
-func (s *shared) hasRested(now member.Time) bool {
-	return !s.busy.Running(now) && s.window.load() < windowMin/2
+// updateTrip follows the measured round trips. A delay that has come while the writers rested is probably that of the route.
+// A burst does not rely on that, and tests the link.
+func (w *Broadcaster) updateTrip(now member.Time) {
+	s := &w.shared
+	s.window.trip.onSample(w.control.Overall().Mean)
+	switch {
+	case s.backlog.bytes > burstMax, !w.control.HasDelay():
+		s.window.trip.retract()
+	case !s.busy.Running(now) && s.window.load() < windowMin/2:
+		s.window.trip.assume(w.control.SteadyDelay(now))
+	}
 }
 
 // publishShared publishes the batches that are due and have room.
 func (w *Broadcaster) publishShared(now member.Time) {
 	s := &w.shared
-	s.window.trip.onSample(w.control.Overall().Mean)
-	if s.hasRested(now) {
-		s.window.trip.onSteadyDelay(w.control.SteadyDelay(now))
-	}
+	w.updateTrip(now)
+	s.window.checkHeadroom(now, w.control.State(now))
 	if now >= s.window.deadline() {
 		s.window.tick(now)
 		s.blocked = false

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -53,6 +54,8 @@ const (
 	targetTrips = 16
 	// A small batch that no member has after so many targets is lost. A large one may take any time on a slow link.
 	lostTargets = 8
+	// A batch that takes narrowTargets shows a narrow link, whatever a train has said.
+	narrowTargets = 4
 	// graceMin is the least time for which a batch that most members have waits for the rest. It is far below
 	// targetQueue, so that silent members alone do not shrink the window.
 	graceMin = 25 * time.Millisecond
@@ -166,6 +169,16 @@ func (w *window) onProbe(took time.Duration) {
 	w.trip.onProbe(took)
 	if w.target() > 4*former && w.bytes < w.first() { // it has shrunk for nothing
 		w.valid.Stop()
+	}
+}
+
+// checkHeadroom closes the headroom if the link is full, or a batch takes far too long for a wide one. Trains and probes can
+// miss that: a token bucket lets them pass at once, and a full queue delays all of them alike.
+func (w *window) checkHeadroom(now member.Time, state congestion.State) {
+	isFull := state == congestion.Congested || state == congestion.Overloaded
+	isLate := len(w.flights) > 0 && now.Sub(w.flights[0].sent) > narrowTargets*w.target()
+	if w.headroom.bytes > 0 && (isFull || isLate) {
+		w.headroom.bytes, w.headroom.test = 0, 0
 	}
 }
 
