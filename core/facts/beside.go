@@ -73,7 +73,7 @@ func (b *beside) onFlow(now member.Time, from member.NodeID, f *wire.Flow) {
 	}
 }
 
-// announceMax is how long the announcement of a batch may take on a full link. It is repeated by datagram after a second.
+// announceMax is how long the announcement of a batch may take on a full link. It is repeated by datagram within a second.
 const announceMax = 3 * time.Second
 
 // isLinkFull reports whether this node is known to be the slow one. A second source would then only add a copy.

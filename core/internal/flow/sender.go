@@ -30,6 +30,9 @@ const (
 	batchTrips = 5
 	// remindEvery is the pause between reminders. It also keeps the stream from being closed as idle.
 	remindEvery = time.Second
+	// The announcement of a large first batch may wait behind other frames. It is repeated after remindFirst, before the
+	// receiver asks a second peer.
+	remindFirst = 100 * time.Millisecond
 	// giveUpAfter ends a transfer that has made no progress for that long.
 	giveUpAfter = time.Minute
 	// keepFor is how long the speed of a link is remembered after a batch.
@@ -112,7 +115,11 @@ func (s *Sender) Answered(now member.Time, to effect.Peer, first, size int, left
 	s.batches++
 	t.to, t.batch, t.size, t.left, t.sent, t.waiting = to, s.batches, size, left, now, true
 	t.moved = now
-	s.setDue(t, now.Add(remindEvery))
+	if t.trip == 0 && size >= BatchFirst {
+		s.setDue(t, now.Add(remindFirst))
+	} else {
+		s.setDue(t, now.Add(remindEvery))
+	}
 
 	s.tell(t, wire.FlowComing, effect.Stream)
 	sends := s.Out.Sends[first:] // it goes before the batch
