@@ -12,9 +12,11 @@ import (
 )
 
 // smallBuffers returns a cluster with an eighth of the usual limits, which take less to fill.
-func smallBuffers(t *testing.T, nodes int) *Cluster {
+func smallBuffers(t *testing.T, nodes int) *Cluster { return seededSmallBuffers(t, nodes, 1) }
+
+func seededSmallBuffers(t *testing.T, nodes int, seed uint64) *Cluster {
 	limits := broadcast.Limits{MessageSize: 512 << 10, WindowBytes: 2 << 20, InFlightBytes: 1 << 20}
-	c := newCluster(t, Options{Nodes: nodes, Seed: 1, EventLimits: limits})
+	c := newCluster(t, Options{Nodes: nodes, Seed: seed, EventLimits: limits})
 	c.StartAll(0)
 	c.Run(15 * time.Second)
 	return c
@@ -49,6 +51,20 @@ func TestSendersWaitWhenMoreIsUnderWayThanMembersKeep(t *testing.T) {
 		if _, all := c.RunUntil(4*time.Minute, time.Second, func() bool { return c.Stats().Delivered == want }); !all {
 			t.Errorf("%+v: %d of %d deliveries, %d missed", tt, c.Stats().Delivered, want, c.Stats().Missed)
 		}
+	}
+}
+
+// The budget does not pay for those chunks, although the link is idle by then.
+func TestTheLastMemberGetsItsLastChunksAfterAnOverload(t *testing.T) {
+	testsize.Large(t)
+	const nodes, calls = 8, 6
+	for _, seed := range []uint64{301, 401} {
+		c := seededSmallBuffers(t, nodes, seed)
+		c.ShareLink(span(0, nodes), Link{Bandwidth: 5e6, Queue: 400 * time.Millisecond})
+		for i := range nodes {
+			callInTurn(c, i, calls, make([]byte, 500_000))
+		}
+		until(t, c, 4*time.Minute, "all arrive", func() bool { return c.Stats().Delivered == nodes*calls*(nodes-1) })
 	}
 }
 
@@ -125,7 +141,7 @@ func TestAMemberBehindANarrowLinkDoesNotSetThePace(t *testing.T) {
 		c.ShareLink(span(0, 4), Link{Bandwidth: 1e6, Queue: 400 * time.Millisecond})
 		c.ShareLink(span(4, 5), Link{Bandwidth: 20_000})
 		callInTurn(c, 0, 500, make([]byte, 60_000))
-		until(t, c, 240*time.Second, fmt.Sprint("all are accepted with seed ", seed), func() bool { return c.Stats().Published == 500 })
+		until(t, c, 240*time.Second, "all are accepted", func() bool { return c.Stats().Published == 500 })
 	}
 }
 

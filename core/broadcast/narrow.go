@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -10,19 +11,22 @@ import (
 // throughput finds a peer behind a narrow link of its own. Such a peer must not set the pace of the others.
 // Round trips do not show it while this node's link is full, too, but the rate of its acks does.
 type throughput struct {
-	gap    time.Duration // the mean time that the lane has taken for a chunk while it had some
-	behind uint8         // acks in a row that took narrowTimes as long as on most other lanes; at most narrowAcks
+	mean   time.Duration // that the lane has taken for sampleBytes while it had chunks
+	took   time.Duration // for bytes, which are the present sample
+	bytes  int32
+	behind uint8 // samples in a row that took narrowTimes as long as on most other lanes; at most narrowSamples
 }
 
 const (
+	sampleBytes = wire.ChunkSize
 	narrowTimes = 4
-	// narrowAcks makes a peer narrow. One late ack may be that of a connection which has backed off.
-	narrowAcks = 2
+	// narrowSamples make a peer narrow. One slow sample may be that of a connection which has backed off.
+	narrowSamples = 2
 )
 
 // isNarrow reports whether the peer has lately taken chunks at a small part of the rate of most others.
 func (l *link) isNarrow(now member.Time) bool {
-	return l.throughput.behind == narrowAcks && now < l.slowUntil
+	return l.throughput.behind == narrowSamples && now < l.slowUntil
 }
 
 // holdsPublisher reports whether a peer is narrow, and the messages in flight leave no room for another of their size.
@@ -34,35 +38,40 @@ func (tr *tree) holdsPublisher(now member.Time, l *link) bool {
 
 // sampleThroughput takes the ack of a chunk, before its lane does.
 func (ls *links) sampleThroughput(now member.Time, l *link, p *piece) {
-	t, gap := &l.throughput, now.Sub(max(l.lanes[wire.LaneBulk].answered, p.first))
 	if ls.cfg.Batched {
 		return
 	}
-	if t.gap == 0 {
-		t.gap = gap
+	t := &l.throughput
+	t.took += now.Sub(max(l.lanes[wire.LaneBulk].answered, p.first))
+	t.bytes += int32(p.bytes)
+	if t.bytes < sampleBytes || t.took == 0 {
+		return
 	}
-	t.gap += (gap - t.gap) / 8
-	switch {
-	case gap == 0: // it shares its ack with the last one
-	case gap >= narrowTimes*queueMax && ls.fewTake(gap/narrowTimes):
-		t.behind = min(t.behind+1, narrowAcks)
-	default:
+	sample := t.took * sampleBytes / time.Duration(t.bytes)
+	mean := cmp.Or(t.mean, sample)
+	t.mean, t.took, t.bytes = mean+(sample-mean)/4, 0, 0
+	if sample < slowMin || !ls.fewTake(now, sample/narrowTimes) {
 		t.behind = 0
+		return
 	}
-	if t.behind == narrowAcks {
+	if t.behind = min(t.behind+1, narrowSamples); t.behind == narrowSamples {
 		l.slowUntil = now.Add(slowMemory)
 	}
 }
 
-// fewTake reports whether at most a quarter of the peers take some time for a chunk, and more are known to be quicker.
-func (ls *links) fewTake(gap time.Duration) bool {
+// fewTake reports whether only one peer, or at most a quarter, needs a time or more for a sample, and as many have lately been quicker.
+func (ls *links) fewTake(now member.Time, limit time.Duration) bool {
 	quick, slow := 0, 0
 	for _, l := range ls.all {
-		if l.throughput.gap >= gap {
+		lane, t := &l.lanes[wire.LaneBulk], &l.throughput
+		waits := lane.inFlight > 0 && min(lane.delay(now), now.Sub(lane.answered)) >= narrowTimes*limit/2
+		switch {
+		case t.mean == 0, now.Sub(lane.answered) >= slowMemory:
+		case t.mean >= limit, waits:
 			slow++
-		} else if l.throughput.gap != 0 {
+		default:
 			quick++
 		}
 	}
-	return quick > slow && 4*max(slow, 1) <= ls.others()
+	return quick >= max(slow, 1) && slow <= max(ls.others()/4, 1)
 }

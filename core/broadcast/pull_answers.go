@@ -3,6 +3,7 @@ package broadcast
 import (
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -124,13 +125,15 @@ func (g *giver) isDetourFull() bool {
 	return detoured && !g.cfg.Batched && g.l.lanes[wire.LaneBulk].delay(g.now) >= bulkTimeoutMax
 }
 
-// trickle sends a chunk that the budget does not pay for, if it is long overdue. The chunk takes the lane, so the next one waits
-// for its ack. Only the origin does so, or the peer would get a copy from each member that it asks.
+// trickle sends a chunk that the budget does not pay for, if it is long overdue or the link is idle. The chunk takes the lane, so
+// acks pace the next ones. Only the origin does so, or the peer would get a copy from each member that it asks.
 func (g *giver) trickle(b *broadcast, chunk int) {
 	overdue := g.now.Sub(max(b.born, b.handed)) >= g.cfg.Timing.Window/2
 	responsible := b.hops == 0 || g.livePeer(b.origin.id) == nil
 	lane := &g.l.lanes[wire.LaneBulk]
-	if g.cfg.Batched || b.content == nil || !overdue || !responsible || lane.chunks() > 0 {
+	idle := g.cfg.Congestion.Unqueued(g.now) && g.cfg.Congestion.State(g.now) < congestion.Delayed
+	hasRoom := (overdue && lane.chunks() == 0) || (idle && !lane.full() && !lane.slow)
+	if g.cfg.Batched || b.content == nil || !responsible || !hasRoom {
 		g.drops[dropPull]++
 		return
 	}

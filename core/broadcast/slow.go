@@ -71,20 +71,21 @@ func (tr *tree) manyAreSlow(now member.Time) bool {
 
 // dropLate gives up the chunks for a peer that have waited too long to be of use: the peer would not keep them. If
 // contents have another way, a slow peer is left to that much earlier, and gets no chunks for a while: those that
-// came in time would be parts of broadcasts that it never completes.
+// came in time would be parts of broadcasts that it never completes. A narrow peer that holds back the publisher is soon left
+// to its pulls, too.
 func (tr *tree) dropLate(now member.Time, l *link) {
 	lane, patience := &l.lanes[wire.LaneBulk], tr.cfg.Timing.Window
 	if tr.cfg.Superseded != nil && lane.waiting() > 0 && lane.slow {
 		patience = slowMin
 	}
-	blocks := tr.holdsPublisher(now, l) // the peer can pull them for as long as they are kept
+	blocks := tr.holdsPublisher(now, l)
 	if blocks {
 		patience /= 4
 	}
 	for n, end := lane.unsent, lane.next; n != end; n++ {
 		switch p := lane.at(n); {
 		case p.state != queued || p.kind != relayPiece:
-		case p.broadcast.kept && !tr.cfg.Batched && !blocks, now.Sub(p.broadcast.born) < patience && now >= lane.spared:
+		case p.broadcast.kept && !tr.cfg.Batched && (!blocks || p.passesOn()), now.Sub(p.broadcast.born) < patience && now >= lane.spared:
 			return
 		default:
 			if tr.cfg.Superseded != nil {
