@@ -167,6 +167,22 @@ func TestAMemberThatKeepsHoldingWritesUpIsNamedUntilItIsPrompt(t *testing.T) {
 	}
 }
 
+// The writer meets each stall at the same point, so its round trips are as steady as those of a long route.
+func TestASteadyWriterFindsACPUQuotaInAnyPhase(t *testing.T) {
+	for seed := range uint64(30) {
+		c, waited := formed(t, 5, seed), time.Duration(0)
+		throttle(c, 4, 10*time.Millisecond, 100*time.Millisecond)
+		for i := range 100 {
+			took, _ := confirmed(t, c, 1, "k", fmt.Sprint(i))
+			waited += took
+			c.Run(15 * time.Millisecond)
+		}
+		if waited > 2*time.Second {
+			t.Errorf("seed %d: 100 writes have waited for %v", seed, waited)
+		}
+	}
+}
+
 func TestWritesWaitForShortPausesAndNotForACPUQuota(t *testing.T) {
 	const ms, writes = time.Millisecond, 600
 	for name, tt := range map[string]struct {

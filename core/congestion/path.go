@@ -123,7 +123,7 @@ func (c *Control) onPrompt(now member.Time, id member.NodeID, p *path, took time
 	if first && c.overall.Known() { // the other paths say more of the jitter than one answer does
 		p.usual.Deviation = min(p.usual.Deviation, c.overall.Deviation)
 	}
-	if c.Pace(now, id) != Slow {
+	if c.Pace(now, id) < Lagging || c.State(now) >= Delayed { // or a write would never be late, and no ping would show the peer to be slow
 		c.overall.Add(took)
 	}
 	c.noteRelief(now, p, took, false)
