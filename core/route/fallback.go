@@ -37,7 +37,8 @@ func (r *Router) reviewFallback(now member.Time) {
 func isAwaited(s *effect.Send, payload []byte) bool {
 	t, _, _, _ := wire.Next(payload)
 	switch t {
-	case wire.TypeRelay, wire.TypeWriteBroadcasts, wire.TypeDirect, wire.TypeAnswer, wire.TypeSave, wire.TypePingReq:
+	case wire.TypeRelay, wire.TypeRelayAck, wire.TypeReport, wire.TypeWriteBroadcasts, wire.TypeDirect, wire.TypeAnswer,
+		wire.TypeSave, wire.TypeSaved, wire.TypePingReq:
 		return true
 	}
 	return s.Urgent
