@@ -57,6 +57,10 @@ func (pr *prober) onAck(now member.Time, from effect.Peer, a *wire.Ack) bool {
 	return true
 }
 
+// spikePeriods is for how long one needless timeout makes more of them likely. The measure of queues misses that in a
+// new cluster, since it needs two round trips to the same member.
+const spikePeriods = 8
+
 // onAnswer measures the round trip by the first ack of a target. An ack of the first ping counts
 // however late it is. Otherwise the estimate would never rise for a path that has become slower.
 func (pr *prober) onAnswer(now member.Time, from effect.Peer, a *wire.Ack) {
@@ -67,6 +71,9 @@ func (pr *prober) onAnswer(now member.Time, from effect.Peer, a *wire.Ack) {
 		pr.cfg.Congestion.OnStreamAnswer(now, p.dialed)
 		pr.reportLate(now, effect.PathStream, member.NodeID{})
 	case a.Seq == p.seq:
+		if p.again != p.seq {
+			pr.spiked.Start(now, spikePeriods*pr.cfg.Timing.ProbePeriod)
+		}
 		pr.cfg.Congestion.Measure(now, from.ID, p.sent)
 		pr.cfg.Out.Report(effect.Event{Kind: effect.ProbeAcked, ID: from.ID, Elapsed: now.Sub(p.sent)})
 	default:

@@ -65,6 +65,7 @@ type prober struct {
 	next    member.Time  // when the next probe begins
 	urgent  *entry       // the next target, if it is probed out of turn
 	backlog effect.Timer // runs while streams that stand in for UDP have slow frames
+	spiked  effect.Timer // runs after a ping that was repeated has turned out to be only late
 	chosen  []*entry     // the last result of helpers, reused
 }
 
@@ -122,7 +123,7 @@ func (pr *prober) repeat(now member.Time) {
 		return
 	}
 	// If all nodes of a busy host or a narrow link opened connections, the handshakes would turn a short delay into a long one.
-	p.defers = 2*pr.cfg.Congestion.QueueDelay(now) >= p.due.Sub(now)
+	p.defers = 2*pr.cfg.Congestion.QueueDelay(now) >= p.due.Sub(now) || pr.spiked.Running(now)
 	if p.defers || !pr.dial(now) { // it takes no handshake to find out that the host refuses
 		pr.knock()
 	}
