@@ -6,14 +6,20 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/draw"
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 const (
 	// heardFanout is how many members get each digest. With two, the probability that a member gets
-	// none of the digests of a round is e^-2. There is a round every 20 ms.
+	// none of the digests of a round is e^-2. There is a round at most every 20 ms.
 	heardFanout = 2
+	// restTrips is the pause between two digests while nobody pulls, in round trips. On a long route more
+	// digests would mostly list what is still on its way, or is being retransmitted.
+	restTrips = 3
+	// pullShare is how long a pull counts for each member, since a node gets only its share of all pulls.
+	pullShare = 300 * time.Millisecond
 	// exchangeEvery is the least time between two comparisons of everything that was heard.
 	// exchangeSettle is how long a comparison waits after the last new broadcast.
 	exchangeEvery  = time.Second
@@ -32,9 +38,11 @@ type digests struct {
 	repairs *repairs
 	away    *absences
 
-	news     []*origin   // origins for the next digest
-	due      member.Time // when to send that
-	lastNews member.Time // when announce was called last
+	news     []*origin    // origins for the next digest
+	due      member.Time  // when to send that
+	rest     effect.Timer // after the last one; see restTrips
+	pulled   effect.Timer // runs after a pull
+	lastNews member.Time  // when announce was called last
 
 	joining      bool // a contact is sending this node what it knows of the cluster
 	informed     bool // this node has joined, and a contact has told it which broadcasts were published before
@@ -65,7 +73,7 @@ func (dg *digests) announce(now member.Time, o *origin) {
 	if o.source != nil && dg.cfg.Congestion.Detoured(o.source.peer.ID, now) { // streams leave few gaps
 		queued = max(queued, bulkTimeoutMin)
 	}
-	dg.due = min(dg.due, now.Add(max(dg.cfg.Timing.HeardDelay, queued)))
+	dg.due = min(dg.due, max(now.Add(max(dg.cfg.Timing.HeardDelay, queued)), dg.rest.End()))
 }
 
 // withdraw removes an origin whose epoch has ended from the next digest. o.announced stays as it is,
@@ -122,10 +130,21 @@ func (dg *digests) tick(now member.Time) {
 	if len(dg.news) > 0 {
 		dg.due = now.Add(dg.cfg.Timing.HeardDelay)
 	}
+	trip := dg.cfg.Congestion.Overall().Mean
 	for i := dg.randomPeers(heardFanout) - 1; i >= 0; i-- {
+		trip = min(trip, dg.cfg.Congestion.Shortest(dg.picked[i].ID))
 		dg.links.tell(dg.links.linkTo(dg.picked[i]), d.message(wire.Heard{}))
 		dg.stats.HeardSent++
 	}
+	if dg.cfg.Members.Count() <= starMax && !dg.pulled.Running(now) { // among more members, few would see the pulls
+		dg.rest.Start(now, min(restTrips*trip, exchangeEvery))
+	}
+}
+
+// onPull ends the pauses between digests for a while, since a member depends on them.
+func (dg *digests) onPull(now member.Time) {
+	dg.pulled.Start(now, time.Duration(dg.cfg.Members.Count())*pullShare)
+	dg.rest.Stop()
 }
 
 // AddBaseline adds a digest of the broadcasts that this node has heard to the open packet. It is

@@ -249,6 +249,7 @@ func (m *Machine) Receive(now member.Time, from effect.Peer, t wire.Type, body [
 	case *wire.HeardRoot:
 		m.digests.onRoot(now, m.links.linkFrom(from), msg)
 	case *wire.Pull:
+		m.digests.onPull(now)
 		m.repairs.onPull(now, m.links.linkFrom(from), msg)
 	case *wire.Answer:
 		m.queries.onAnswer(now, m.links.linkFrom(from), msg)
