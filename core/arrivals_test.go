@@ -2,9 +2,11 @@ package core
 
 import (
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -92,5 +94,20 @@ func TestADetourNeitherProvesNorDisprovesThatUDPWorks(t *testing.T) {
 		if got := datagramsWith(out, wire.TypeSyncState); (got > 0) != hadDatagram {
 			t.Errorf("a datagram had come: %v; it sends its state in %d", hadDatagram, got)
 		}
+	}
+}
+
+func TestANodeDoesNotKnockAtAContactThatItHasJustJoined(t *testing.T) {
+	m, contact := newMachine(t, 0), newPerson(1)
+	m.Step(1, &Receive{From: contact.peer(Datagram), Payload: payload(&wire.Ping{})})
+	m.Step(1, &Join{Addrs: []netip.AddrPort{contact.addr}})
+	view := payload(contact.record(alive), &wire.JoinAck{Seq: m.joiner.LastSeq(), Status: wire.JoinAccepted})
+	m.Step(1, &Receive{From: contact.peer(Stream), Payload: view})
+	knocks := func(after time.Duration) bool {
+		m.routes.Knock(Time(1).Add(after), contact.id, false)
+		return slices.ContainsFunc(m.out.Sends, func(s effect.Send) bool { return s.Use == effect.Knock })
+	}
+	if soon, later := knocks(time.Second), knocks(time.Minute); soon || !later {
+		t.Errorf("it knocks after a second: %v; after a minute: %v", soon, later)
 	}
 }

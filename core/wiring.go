@@ -44,7 +44,7 @@ func (m *Machine) startMachines(now Time) {
 	m.control.SetWall(0, cfg.Wall)
 	m.metadata = metadata.New(metadata.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Keys: cfg.Keys, Out: &m.out,
-		Broadcast: func(now Time, f *wire.MetaWrite) bool { return m.writes.AddMetadata(now, f) },
+		Broadcast: m.broadcastMetadata,
 	})
 	m.swim = swim.New(now, swim.Config{
 		ID: cfg.ID, PublicKey: cfg.PublicKey, Name: cfg.Name, Epoch: cfg.Epoch, Cluster: cfg.Cluster,
@@ -150,6 +150,12 @@ type writeProgress struct {
 
 // Each type below is the Node of one part: what that part needs of the others.
 
+// broadcastMetadata implements [metadata.Config.Broadcast]. What a node writes before anybody can know it travels with its record.
+func (m *Machine) broadcastMetadata(now Time, f *wire.MetaWrite) bool {
+	isUnknown := m.swim.Len() == 1 && len(m.joiner.Contacts()) == 0
+	return isUnknown || m.writes.AddMetadata(now, f)
+}
+
 // forAdmission implements [admission.Node].
 type forAdmission struct{ m *Machine }
 
@@ -171,6 +177,7 @@ func (n forJoin) OnFoundGone(now Time, id member.NodeID)       { n.m.confirm.OnF
 
 func (n forJoin) OnJoined(now Time, contact Peer, took time.Duration) {
 	n.m.fetch.SetDelay(took)
+	n.m.routes.OnJoined(now, contact.ID)
 	n.m.sync.StartBurst(now, contact.ID)
 	if n.m.loader.HasSynced() { // only this node can tell its members of the contact
 		n.m.gossip.rest.Stop()

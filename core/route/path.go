@@ -26,6 +26,7 @@ type path struct {
 	stream     streamLane
 	firewalled bool // see Router.Refuses
 	dials      dials
+	joined     effect.Timer // see Router.OnJoined
 
 	out *tunnel     // nil unless frames go in datagrams
 	in  *reassembly // nil unless frames come in datagrams

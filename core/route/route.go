@@ -225,8 +225,15 @@ func (r *Router) Knock(now member.Time, id member.NodeID, whole bool) {
 	case p == nil:
 	case whole:
 		p.testStream(now)
-	default:
+	case !p.joined.Running(now):
 		p.knock()
+	}
+}
+
+// OnJoined notes that a member has answered a join of this node, which has shown all that a knock would.
+func (r *Router) OnJoined(now member.Time, id member.NodeID) {
+	if p := r.pathTo(now, id); p != nil {
+		p.joined.Start(now, useRun)
 	}
 }
 
