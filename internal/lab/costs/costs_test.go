@@ -254,3 +254,15 @@ func TestADrawnCellMayRefuseOnlyWhereTheReleaseWasLate(t *testing.T) {
 		}
 	}
 }
+
+func TestABacklogOfTheReleaseExcusesOnlyTraffic(t *testing.T) {
+	for median, isLate := range map[float64]bool{1500: false, 18000: true} {
+		all := recorded(func(string, int) (result, error) { return result{"stuck": 0, "p50-ms": median}, nil })
+		for _, f := range figures {
+			want := isLate && (f.name == "datagrams" || f.name == "kB")
+			if got := all.savedByBacklog(key{example, f.name}); got != want {
+				t.Errorf("beside a median of %g ms, %s may rise: %t", median, f.name, got)
+			}
+		}
+	}
+}

@@ -37,7 +37,7 @@ func (s *session) draw(seedText, countText, release string) error {
 		return err
 	}
 	for k, e := range s.table.best {
-		if kept.traded(k) {
+		if kept.traded(k) || s.table.savedByBacklog(k) {
 			s.table.best[k] = entry{tradedFactor * e.median, tradedFactor * e.high, e.source}
 		}
 	}
@@ -66,9 +66,20 @@ func (p player) withStart() player {
 // dropUnearned drops the record of refusals where a release has accepted more than it could send. Refusing too
 // much still fails, since the other costs are divided by the share of accepted messages.
 func (t *table) dropUnearned(name string) {
-	if t.best[key{name, "p50-ms"}].median >= float64(cell.CallDeadline.Milliseconds()) {
+	if t.hasBacklog(name) {
 		delete(t.best, key{name, "refused"})
 	}
+}
+
+// savedByBacklog reports whether a record is low since messages waited for seconds, and so shared their datagrams
+// and acks. ADR 29 accepts that price for prompt delivery.
+func (t *table) savedByBacklog(k key) bool {
+	return (k.figure == "datagrams" || k.figure == "kB") && t.hasBacklog(k.cell)
+}
+
+// hasBacklog reports whether most messages of a cell arrived after the deadline of their calls.
+func (t *table) hasBacklog(name string) bool {
+	return t.best[key{name, "p50-ms"}].median >= float64(cell.CallDeadline.Milliseconds())
 }
 
 // tolerate returns an error unless the worse ones among drawn cells are few, and only cost more.
