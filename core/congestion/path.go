@@ -123,7 +123,8 @@ func (c *Control) onPrompt(now member.Time, id member.NodeID, p *path, took time
 	if first && c.overall.Known() { // the other paths say more of the jitter than one answer does
 		p.usual.Deviation = min(p.usual.Deviation, c.overall.Deviation)
 	}
-	if c.Pace(now, id) < Lagging || c.State(now) >= Delayed { // or a write would never be late, and no ping would show the peer to be slow
+	// With the round trips of a lagging peer no write would be late, so no ping would show that peer to be slow.
+	if c.Pace(now, id) < Lagging || c.State(now) >= Delayed {
 		c.overall.Add(took)
 	}
 	c.noteRelief(now, p, took, false)
@@ -190,7 +191,7 @@ func (c *Control) Shortest(id member.NodeID) time.Duration {
 	return c.queue.initial
 }
 
-// Overall returns the round trips of all peers. Late ones count only if all peers were late.
+// Overall returns the round trips of the peers that do not lag. Late ones count only if all peers were late.
 func (c *Control) Overall() *RoundTrip { return &c.overall }
 
 // Timeouts returns for how many timeouts in a row a peer has not answered: pto_count in RFC 9002.

@@ -110,7 +110,7 @@ func (w *Broadcaster) updateTrip(now member.Time) {
 	s := &w.shared
 	s.window.trip.onSample(w.control.Overall().Mean)
 	switch {
-	case s.backlog.bytes > burstMax, !w.control.HasDelay():
+	case s.backlog.bytes > burstMax, s.window.load() > 4*burstMax, !w.control.HasDelay():
 		s.window.trip.retract()
 	case !s.busy.Running(now) && s.window.load() < windowMin/2:
 		s.window.trip.assume(w.control.SteadyDelay(now))
@@ -121,7 +121,7 @@ func (w *Broadcaster) updateTrip(now member.Time) {
 func (w *Broadcaster) publishShared(now member.Time) {
 	s := &w.shared
 	w.updateTrip(now)
-	s.window.checkHeadroom(now, w.control.State(now))
+	s.window.checkHeadroom(now, w.control)
 	if now >= s.window.deadline() {
 		s.window.tick(now)
 		s.blocked = false

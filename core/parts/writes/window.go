@@ -174,9 +174,9 @@ func (w *window) onProbe(took time.Duration) {
 
 // checkHeadroom closes the headroom if the link is full, or a batch takes far too long for a wide one. Trains and probes can
 // miss that: a token bucket lets them pass at once, and a full queue delays all of them alike.
-func (w *window) checkHeadroom(now member.Time, state congestion.State) {
-	isFull := state == congestion.Congested || state == congestion.Overloaded
-	isLate := len(w.flights) > 0 && now.Sub(w.flights[0].sent) > narrowTargets*w.target()
+func (w *window) checkHeadroom(now member.Time, control *congestion.Control) {
+	isFull := control.State(now) == congestion.Congested || control.IsOverloaded(now)
+	isLate := len(w.flights) > 0 && !w.flights[0].arrived && now.Sub(w.flights[0].sent) > narrowTargets*w.target()
 	if w.headroom.bytes > 0 && (isFull || isLate) {
 		w.headroom.bytes, w.headroom.test = 0, 0
 	}
@@ -213,7 +213,7 @@ func (w *window) tick(now member.Time) {
 		case f.bytes > 0:
 			w.resize(f.end.Deadline(), &f)
 		case !f.arrived: // this node may be alone
-			w.trip = minTrip{value: w.trip.value}
+			w.trip = minTrip{value: w.trip.value, tested: w.trip.tested}
 		}
 		return true
 	})
