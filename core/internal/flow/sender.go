@@ -115,7 +115,7 @@ func (s *Sender) Answered(now member.Time, to effect.Peer, first, size int, left
 	s.batches++
 	t.to, t.batch, t.size, t.left, t.sent, t.waiting = to, s.batches, size, left, now, true
 	t.moved = now
-	if t.trip == 0 && size >= BatchFirst {
+	if t.trip == 0 && size >= BatchFirst/4 {
 		s.setDue(t, now.Add(remindFirst))
 	} else {
 		s.setDue(t, now.Add(remindEvery))
