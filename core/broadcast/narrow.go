@@ -41,8 +41,8 @@ func (ls *links) sampleThroughput(now member.Time, l *link, p *piece) {
 	if ls.cfg.Batched {
 		return
 	}
-	t := &l.throughput
-	t.took += now.Sub(max(l.lanes[wire.LaneBulk].answered, p.first))
+	t, lane := &l.throughput, &l.lanes[wire.LaneBulk]
+	t.took += now.Sub(max(lane.answered, p.first))
 	t.bytes += int32(p.bytes)
 	if t.bytes < sampleBytes || t.took == 0 {
 		return
@@ -50,7 +50,8 @@ func (ls *links) sampleThroughput(now member.Time, l *link, p *piece) {
 	sample := t.took * sampleBytes / time.Duration(t.bytes)
 	mean := cmp.Or(t.mean, sample)
 	t.mean, t.took, t.bytes = mean+(sample-mean)/4, 0, 0
-	if sample < slowMin || !ls.fewTake(now, sample/narrowTimes) {
+	keepsUp := lane.inFlight < sampleBytes && lane.waiting() == 0 // then the time is that of round trips
+	if keepsUp || sample < max(slowMin, narrowTimes*ls.cfg.Congestion.Shortest(l.peer.ID)) || !ls.fewTake(now, sample/narrowTimes) {
 		t.behind = 0
 		return
 	}

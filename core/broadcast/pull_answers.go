@@ -132,7 +132,7 @@ func (g *giver) trickle(b *broadcast, chunk int) {
 	responsible := b.hops == 0 || g.livePeer(b.origin.id) == nil
 	lane := &g.l.lanes[wire.LaneBulk]
 	idle := g.cfg.Congestion.Unqueued(g.now) && g.cfg.Congestion.State(g.now) < congestion.Delayed
-	hasRoom := (overdue && lane.chunks() == 0) || (idle && !lane.full() && !lane.slow)
+	hasRoom := (overdue && lane.chunks() == 0) || (idle && !lane.full() && !lane.slow && !g.isDetourFull())
 	if g.cfg.Batched || b.content == nil || !responsible || !hasRoom {
 		g.drops[dropPull]++
 		return

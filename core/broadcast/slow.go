@@ -85,7 +85,8 @@ func (tr *tree) dropLate(now member.Time, l *link) {
 	for n, end := lane.unsent, lane.next; n != end; n++ {
 		switch p := lane.at(n); {
 		case p.state != queued || p.kind != relayPiece:
-		case p.broadcast.kept && !tr.cfg.Batched && (!blocks || p.passesOn()), now.Sub(p.broadcast.born) < patience && now >= lane.spared:
+		case blocks && p.passesOn() && p.broadcast.kept: // it takes none of the publisher's room
+		case p.broadcast.kept && !tr.cfg.Batched && !blocks, now.Sub(p.broadcast.born) < patience && now >= lane.spared:
 			return
 		default:
 			if tr.cfg.Superseded != nil {
