@@ -332,7 +332,11 @@ func TestANodeThatReturnsToAShrunkenClusterIsCurrent(t *testing.T) {
 
 func TestTheSmallerSideIsCurrentOnlyWhenItHasCaughtUp(t *testing.T) {
 	testsize.Slow(t)
+	seeds := []uint64{36, 69, 95, 107, 108} // the larger side's accusations have made a node miss its own side with these
 	for seed := range uint64(20) {
+		seeds = append(seeds, seed)
+	}
+	for _, seed := range seeds {
 		lab := sim.New(t, sim.Options{Nodes: 7, Seed: seed})
 		lab.Advance(10 * time.Second)
 		lab.Cut(sim.Span(0, 3), sim.Span(3, 7))

@@ -83,11 +83,12 @@ type Ledger struct {
 	// away are the members that were missing when this node was outnumbered. After the partition, it is unsure until it has
 	// compared with one of them, or with a member that is sure: those of its own side have no more than it.
 	away     []member.NodeID
-	returned member.Time // when the partition ended
-	changed  bool        // members have changed since the last review
-	review   member.Time // when the next one is due
-	last     member.Time // of the last one
-	hurried  member.Time // when this node last pinged for want of evidence
+	healing  effect.Timer // runs after a missing member has returned; see [Ledger.reviewAway]
+	returned member.Time  // when the partition ended
+	changed  bool         // members have changed since the last review
+	review   member.Time  // when the next one is due
+	last     member.Time  // of the last one
+	hurried  member.Time  // when this node last pinged for want of evidence
 }
 
 // evidence is that for one kind of data.
@@ -333,14 +334,36 @@ func (l *Ledger) reviewMembers(now member.Time) {
 	case was.Alone():
 		*meta, *facts = now, now
 	}
-	switch {
+	l.reviewAway(now, was, is)
+}
+
+// reviewAway follows who is on the other side of a partition. Members that return bring their accusations of this side, so
+// whoever goes missing at that time may have been here all along, and must not count as away.
+func (l *Ledger) reviewAway(now member.Time, was, is census.Count) {
+	if was.Outnumbered != member.Never && !l.healing.Running(now) {
+		l.away = was.Missing
+	}
+	if l.away != nil && !containsAll(is.Missing, was.Missing) {
+		l.healing.Start(now, l.status.Grace)
+	}
+	switch facts := &l.kinds[Facts].proven; {
 	case is.Outnumbered != member.Never:
-		l.away = is.Missing
+		if l.away == nil || !l.healing.Running(now) || containsAll(l.away, is.Missing) {
+			l.away = is.Missing
+		}
 	case !slices.ContainsFunc(l.away, l.cfg.Node.IsAlive):
 		l.away = nil
 	case was.Outnumbered != member.Never:
 		*facts, l.returned = min(*facts, was.Outnumbered), now
 	}
+}
+
+func containsAll(all, some []member.NodeID) bool {
+	has := make(map[member.NodeID]bool, len(all))
+	for _, id := range all {
+		has[id] = true
+	}
+	return !slices.ContainsFunc(some, func(id member.NodeID) bool { return !has[id] })
 }
 
 // summarize sets what follows from the lacks and the debts.
