@@ -27,7 +27,7 @@ import (
 // Each contact has ten seconds to answer, or less if the context ends. The lookup of a name has seven, or forty if the
 // deadline of the context is more than a minute away.
 //
-// A ready node that joins another cluster has to sync from it. Join waits up to 250 ms for that; use [Node.WaitReady] for the rest.
+// A ready node syncs from a contact that is of another cluster, or has other shared facts. Join waits up to 250 ms for that; use [Node.WaitReady] for the rest.
 func (n *Node) Join(ctx context.Context, addrs ...string) (int, error) {
 	contacts, errs := n.resolve(ctx, addrs)
 	wasLoaded := n.driver.Loading().Err == nil

@@ -153,6 +153,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.writes.Flush(now)
 		m.copies.Review(now)
 	case *Join:
+		m.loader.OnJoining(in.Insist)
 		m.joiner.Start(now, in.Addrs, in.Insist)
 	case *Fetch:
 		m.fetch.Want(in.From, false)

@@ -176,6 +176,7 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 		m.routes.Forget(from.ID) // its stream works, and it knows no tunnel
 		m.loader.OnRequest(now, from)
 		m.contact.OnJoin(now, from, msg)
+		m.loader.OnJoin(now, from, in.Context)
 	case *wire.SyncState:
 		m.loader.OnState(now, from, msg)
 	case *wire.JoinAck:

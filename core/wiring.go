@@ -169,6 +169,7 @@ func (n forAdmission) FailJoinsAt(now Time, at netip.AddrPort, e Event) {
 // forJoin implements [join.Node].
 type forJoin struct{ m *Machine }
 
+func (n forJoin) AddToJoin()                                   { n.m.loader.AddToJoin() }
 func (n forJoin) AddTime(now Time)                             { n.m.clocks.AddTime(now) }
 func (n forJoin) AdoptTime(now, asked Time, c *wire.Clock)     { n.m.clocks.Adopt(now, asked, c) }
 func (n forJoin) SendSignature(to Peer)                        { n.m.metaSync.SendSignature(to) }

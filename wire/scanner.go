@@ -5,6 +5,7 @@ package wire
 //
 //	ping      roots, context
 //	ack       context, unsure
+//	join      context
 //	join-ack  clock
 //	digest    echo
 //	entries   echo, unsure
@@ -31,6 +32,7 @@ func trailersOf(t Type) []Type {
 var trailerTypes = [typeEnd][]Type{
 	TypePing:    {TypeRoots, TypeContext},
 	TypeAck:     {TypeContext, TypeUnsure},
+	TypeJoin:    {TypeContext},
 	TypeJoinAck: {TypeClock},
 	TypeDigest:  {TypeEcho},
 	TypeEntries: {TypeEcho, TypeUnsure},

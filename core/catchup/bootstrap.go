@@ -49,7 +49,12 @@ func (m *Machine) whileSearching(now member.Time, s *Sight) (Decision, event) {
 	if s.has(m.IsSource) {
 		return Decision{}, found
 	}
-	hasClusterFacts := func(o Member) bool { return o.Data == Syncing || (o.Data == Loaded && o.Facts != 0) }
+	hasClusterFacts := func(o Member) bool {
+		if o.Lone { // it may have got its facts from this node
+			return s.mayLackFactsOf(o)
+		}
+		return o.Data == Syncing || (o.Data == Loaded && o.Facts != 0)
+	}
 	if m.saved.State == Searching && s.has(hasClusterFacts) { // anti-entropy brings them in any order
 		m.saved.State = Syncing
 	}

@@ -21,6 +21,7 @@
 //
 // So only a newcomer or the smaller of two clusters waits. In joining and yielding it waits at most
 // Patience without progress. A node knows the state of a member only if it was told: unknown means not synced.
+// A node that is alone already waits between a join that announces facts and the state of that member.
 //
 //   - machine.go: that table, and the work of each state;
 //   - sight.go: the input and the output of a step;

@@ -71,7 +71,7 @@ const (
 // Machine decides whether one run of a node is ready. It is not safe for concurrent use.
 type Machine struct {
 	id       member.NodeID
-	hadPeers bool // in its last run
+	hadPeers bool // in its last run, or its data is that of a source
 
 	phase   phase
 	saved   Saved
@@ -89,16 +89,17 @@ type company struct {
 	count   int
 	began   member.Time // when it last rose from 0
 	changed member.Time
+	isNew   bool // it began less than settle ago
 }
 
 func (c *company) note(now member.Time, count int) {
-	if count == c.count {
-		return
-	}
-	if c.count == 0 {
+	if c.count == 0 && count > 0 {
 		c.began = now
 	}
-	c.count, c.changed = count, now
+	if count != c.count {
+		c.count, c.changed = count, now
+	}
+	c.isNew = now.Sub(c.began) < settle
 }
 
 // Past is what a node has from its last run.
@@ -210,6 +211,9 @@ func (m *Machine) expectPartOf(s *Sight, source Member) {
 		m.saved.Lineage = cmp.Or(m.saved.Lineage, lineage)
 	case source.Facts == 0:
 		m.saved = Saved{State: Unsure, Lineage: lineage}
+	case !s.mayLackFactsOf(source): // as when the source has got them from this node
+		m.saved = Saved{State: Loaded, Lineage: lineage}
+		m.hadPeers = true
 	default:
 		m.saved = Saved{State: Syncing, Lineage: lineage}
 	}
@@ -240,6 +244,9 @@ func (m *Machine) whileAlone(now member.Time, s *Sight) (d Decision, e event) {
 		return d, found
 	case s.has(needsOthers) || len(s.Members) == 0:
 		d.Joining = s.hasUnknown() && now.Sub(m.company.began) < retryMin
+		if d.Joining && s.Announced {
+			d.Err, d.Report.Expects = Error{Cause: ErrLoading, Shows: Everything}, true
+		}
 		m.askSome(now, &d, s.hasUnknown() && now == m.company.changed)
 	default:
 		return d, done
@@ -338,7 +345,7 @@ func (m *Machine) Deadline(now member.Time) member.Time {
 		timers = append(timers, m.entered.Add(FactsAfter), m.entered.Add(Patience), m.search.turn, m.search.led)
 	}
 	if c := &m.company; m.phase != synced && c.count > 0 {
-		timers = append(timers, m.nextAsk(), c.changed.Add(settle), c.changed.Add(m.pace), c.began.Add(retryMin), c.began.Add(Patience))
+		timers = append(timers, m.nextAsk(), c.began.Add(settle), c.changed.Add(settle), c.changed.Add(m.pace), c.began.Add(retryMin), c.began.Add(Patience))
 	}
 	next := member.Never
 	for _, at := range timers {

@@ -152,6 +152,17 @@ func TestANodeIsReadyOnlyWithAllOfItsSource(t *testing.T) {
 	}.check(t)
 }
 
+func TestARestartedNodeGivesItsPeersTimeBesideAStranger(t *testing.T) {
+	stranger := Member{Report: ready.Report, Stranger: true} // it has synced from the node since
+	first := scene{members: with(stranger), fetch: complete}
+	stories{
+		"none answers": {wasLoaded, []scene{first}, "0s starting, 300ms loading, 400ms synced"},
+		"one does": {
+			wasLoaded, []scene{first, {from: s / 10, members: with(stranger, ready), fetch: complete, frozen: 'a'}}, "0s starting, 100ms loading, 200ms synced",
+		},
+	}.check(t)
+}
+
 func TestWhenANodeBootstraps(t *testing.T) {
 	const atOnce, waits = "0s starting, 300ms loading, 400ms synced", "0s starting, 5s starting+facts"
 	met, silent, nameless := Found{Seeded: true, Met: true}, Found{Seeded: true, Met: true, Silent: true}, []scene{{found: Found{Nameless: true}}}
@@ -185,9 +196,12 @@ func TestOnlyItsClusterOrAnOperatorEndsHalfASync(t *testing.T) {
 	decided, merged, unsure := ready, ready, Saved{State: Unsure, Lineage: ours}
 	decided.Lineage, merged.Lineage = ours.withGap(), ours.Union(theirs)
 	stories{
-		"the source dies":                  {Past{}, dies(ready, 0), "0s loading, 1s lost, 31s lost+all"},
-		"it had no facts":                  {Past{}, dies(empty, 0), goesOn},
-		"it may have got some since":       {Past{}, dies(empty, 5), "0s loading, 1s lost, 31s lost+all"},
+		"the source dies":            {Past{}, dies(ready, 0), "0s loading, 1s lost, 31s lost+all"},
+		"it had no facts":            {Past{}, dies(empty, 0), goesOn},
+		"it may have got some since": {Past{}, dies(empty, 5), "0s loading, 1s lost, 31s lost+all"},
+		"the node had all its facts": {
+			Past{}, []scene{{members: with(ready, fresh), facts: ready.Facts}, dies(ready, 5)[1]}, goesOn,
+		},
 		"the node was loaded before":       {wasLoaded, dies(ready, 7), goesOn},
 		"a restart":                        {wasSyncing, beside(fresh), stuck},
 		"a restart, unsure with facts":     {Past{Saved: unsure, HasFacts: true}, beside(fresh), stuck},

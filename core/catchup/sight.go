@@ -32,6 +32,8 @@ type Member struct {
 	Contact, Joiner, Near bool
 	// Wanted is set from when [Machine.Wants] has held for it until [Decision.Fetched] names it, or it has the same facts.
 	Wanted bool
+	// Stranger is set if [Machine.IsStranger] has ever held for it.
+	Stranger bool
 	// Weight is the highest that [Machine.Weigh] has returned for it.
 	Weight Weight
 }
@@ -54,6 +56,8 @@ type Sight struct {
 	// Members are those whose state is known, in the order in which they told it. Others counts all other live members.
 	Members []Member
 	Others  int
+	// Announced is set if a member whose state is not known yet has said in its join that it has facts.
+	Announced bool
 	// Neighbor is a member of the node's zone whose state is not known; zero if there is none.
 	Neighbor member.NodeID
 	// Found returns what has become of the seeds and former peers, and Rank how many live members have a

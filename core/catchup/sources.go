@@ -9,7 +9,7 @@ import (
 func (m *Machine) IsSource(o Member) bool {
 	switch m.phase {
 	case searching, syncing:
-		return o.Ready && m.completes(o)
+		return o.Ready && m.completes(o) && (!o.Stranger || !m.company.isNew)
 	case alone, joining:
 		return o.Wanted || m.brings(o)
 	}
@@ -24,14 +24,22 @@ func (m *Machine) Lacks(r *Report) bool {
 // IsApart reports whether a member is of another cluster, with which that of the node has not merged.
 func (m *Machine) IsApart(r *Report) bool { return m.Lacks(r) && !r.Lineage.overlaps(m.saved.Lineage) }
 
+// IsStranger reports whether a member is ready without the data of the cluster to which the node is returning, as a wiped seed
+// is. It is no source until the former peers have had time to answer, since they may have writes that both lack.
+func (m *Machine) IsStranger(r *Report) bool {
+	isReturning := m.phase < alone && m.hadPeers && m.saved.State == Loaded && m.saved.Lineage.Known()
+	return isReturning && r.Ready && r.Lineage.Known() && !r.Lineage.continues(m.saved.Lineage)
+}
+
 // Wants reports whether the node must fetch from a member that has just answered its join, since no cluster may have its
-// facts yet. That is a lone or new one for a node that has asked for the join, and for a restarting node one that restarts, too.
+// facts yet. That is a lone or new one for a node that has asked for the join, and for a restarting node a stranger or one that starts, too.
 func (m *Machine) Wants(contact *Report) bool {
 	switch {
 	case contact.Facts == 0:
 		return false
 	case m.phase < alone:
-		return m.saved.State == Loaded && contact.Data == Loaded && !contact.Ready
+		startsToo := !contact.Ready && contact.Data != Syncing
+		return (m.saved.State == Loaded && startsToo) || m.IsStranger(contact)
 	}
 	return contact.Lone || contact.Data == Searching
 }

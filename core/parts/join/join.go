@@ -19,6 +19,8 @@ type Node interface {
 	// AddTime adds the time of the cluster to a join-ack. AdoptTime takes it from one, whose join was sent at asked.
 	AddTime(now member.Time)
 	AdoptTime(now, asked member.Time, c *wire.Clock)
+	// AddToJoin adds what follows a join in its payload.
+	AddToJoin()
 	// BeginAnswer adds what comes first in the answer to a join. serves is false for a referral.
 	BeginAnswer(now member.Time, to member.NodeID, serves bool)
 	// SendSignature sends a contact the signature of this node's metadata, which the join did not have.

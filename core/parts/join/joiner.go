@@ -158,6 +158,7 @@ func (j *Joiner) send(now member.Time, one *attempt) {
 	j.out.Open(member.NodeID{}, one.at(), effect.Stream)
 	j.swim.Introduce(now, j.swim.IDOf(0))
 	j.out.Add(&wire.Join{Seq: one.seq})
+	j.node.AddToJoin()
 }
 
 // Repeat sends the open joins again after a refutation, since neither side takes a join or its answer from a member

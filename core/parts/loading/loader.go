@@ -77,6 +77,7 @@ type Loader struct {
 
 	peers        peers
 	hasLegacy    bool         // a member of an earlier release may be live
+	explicitJoin bool         // see OnJoining
 	referred     bool         // see OnReferral
 	viewDue      effect.Timer // runs for a moment after a referral
 	hasDatagrams bool         // a member has told its state in one

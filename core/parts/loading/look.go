@@ -1,6 +1,7 @@
 package loading
 
 import (
+	"errors"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
@@ -19,7 +20,8 @@ func (l *Loader) look(now member.Time) {
 	l.awaitDisk(now, &d)
 	l.status, l.source, l.silent = d.Status, d.Source, nil
 	l.known = l.swim.Len()
-	if d.Report.Expects && d.Saved.State == catchup.Searching && l.swim.Live() > 1 {
+	mayBootstrap := d.Report.Expects || errors.Is(d.Err, catchup.ErrStarting) // seeds that it has given up get a last chance
+	if mayBootstrap && d.Saved.State == catchup.Searching && l.swim.Live() > 1 {
 		l.silent = l.search.Silent()
 	}
 	l.setReport(now, d.Report)
@@ -63,6 +65,7 @@ func (l *Loader) sight(now member.Time) *catchup.Sight {
 			p.wanted = p.wanted && (p.state.Facts != s.Facts || s.Hidden)
 			s.Members = append(s.Members, p.member())
 		}
+		s.Announced = s.Announced || (p.hasFacts && p.state == nil)
 	}
 	if l.hasLegacy {
 		l.addLegacy(now, s)

@@ -42,6 +42,30 @@ func (l *Loader) AddToDigest(to member.NodeID) {
 	}
 }
 
+// OnJoining notes that joins begin, and whether the application has asked for them.
+func (l *Loader) OnJoining(isExplicit bool) { l.explicitJoin = isExplicit }
+
+// AddToJoin tells a contact if this node is ready and has facts. The state itself has to wait until the contact's release is known.
+func (l *Loader) AddToJoin() {
+	if root := l.factsHash(); root != 0 && l.machine != nil && l.report.Ready {
+		l.out.Add(&wire.Context{Root: root})
+	}
+}
+
+// OnJoin takes what AddToJoin has added, which may be nil, after the join was answered. So a lone node stops denying keys
+// before the joiner's call returns. If it has none, it asks at once: the joiner's state comes before them on the stream.
+func (l *Loader) OnJoin(now member.Time, from effect.Peer, theirs *wire.Context) {
+	p := l.peers.byID[from.ID]
+	if theirs == nil || p == nil || !l.report.Lone {
+		return
+	}
+	p.hasFacts = true
+	l.nextLook.Hasten(now)
+	if l.factsHash() == 0 && l.isAtRest() {
+		l.facts.Compare(now, from)
+	}
+}
+
 // AddToJoinAnswer begins the answer to a join with the state of this node and of its source. serves is false for a referral.
 func (l *Loader) AddToJoinAnswer(now member.Time, to member.NodeID, serves bool) {
 	if !l.tells(to) {
@@ -80,6 +104,9 @@ func (l *Loader) OnFetchAnswer(from member.NodeID) { l.answering = from }
 func (l *Loader) OnState(now member.Time, from effect.Peer, s *wire.SyncState) {
 	switch s.Kind {
 	case wire.SyncContact:
+		if l.willWaitFor(s) { // the next look tells it
+			break
+		}
 		l.out.Open(from.ID, from.Addr, from.Lane)
 		l.addWithSize(wire.SyncNotice, l.sizeBeforeJoin(from.ID))
 	case wire.SyncQuestion:
@@ -105,10 +132,24 @@ func (l *Loader) OnState(now member.Time, from effect.Peer, s *wire.SyncState) {
 	}
 }
 
+// willWaitFor reports whether this node is about to sync from a new contact, which must not take it for a source meanwhile.
+func (l *Loader) willWaitFor(contact *wire.SyncState) bool {
+	hasOwnFacts := catchup.State(contact.Data) == catchup.Searching && contact.Facts != 0 && contact.Facts != l.factsHash()
+	return l.report.Lone && l.report.Ready && hasOwnFacts
+}
+
+// wants reports whether this node must fetch from a contact. An application that joins a member of its own cluster gets
+// that member's facts, too. Of many such contacts the first is enough, since on a busy cluster they all differ. A full store
+// would wait in vain.
+func (l *Loader) wants(contact *catchup.Report) bool {
+	isRefresh := l.explicitJoin && l.status.Settled && contact.Ready && contact.Facts != 0 && !l.facts.HasRefused()
+	return isRefresh || l.machine.Wants(contact)
+}
+
 // keep stores a state that may change a decision.
 func (l *Loader) keep(now member.Time, from effect.Peer, s *wire.SyncState) {
 	o := catchup.Member{Report: reportOf(s), Contact: s.Kind == wire.SyncContact}
-	o.Wanted = o.Contact && l.machine.Wants(&o.Report)
+	o.Wanted = o.Contact && l.wants(&o.Report)
 	if l.peers.byID[from.ID] == nil {
 		isUseless := l.status.Settled && !o.Wanted && !l.machine.Lacks(&o.Report)
 		if isUseless || len(l.peers.all) >= l.swim.Len()+strangersMax {
@@ -119,6 +160,7 @@ func (l *Loader) keep(now member.Time, from effect.Peer, s *wire.SyncState) {
 	p.take(now, s)
 	p.contact = p.contact || o.Contact
 	p.wanted = p.wanted || o.Wanted
+	p.stranger = p.stranger || l.machine.IsStranger(&o.Report)
 	waitsToo := o.Contact && !o.Ready
 	p.follows = p.follows || waitsToo || s.Kind == wire.SyncQuestion
 	if from.Lane == effect.Stream {

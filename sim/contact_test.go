@@ -1,0 +1,112 @@
+package sim
+
+import (
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/core/facts"
+)
+
+func distantNodes(t *testing.T) *Cluster {
+	t.Helper()
+	return newCluster(t, Options{Nodes: 3, Seed: 1, KeepDisk: true, Network: Network{Latency: 20 * time.Millisecond}})
+}
+
+func (c *Cluster) putKey(i int, key string) {
+	c.Step(i, &core.Write{Change: facts.Change{Key: key, Value: "v"}})
+}
+
+// requireKeysWhenReady lets a second pass, in which a node must get some keys, and must not pass WaitReady before.
+func requireKeysWhenReady(t *testing.T, c *Cluster, i, want int) {
+	t.Helper()
+	_, ok := c.RunUntil(time.Second, time.Millisecond, func() bool { return c.isReady(i) && !c.Machine(i).Loading().Joining })
+	if got := c.Machine(i).SharedStats().Keys; !ok || got != want {
+		t.Errorf("node %d has %d of %d keys, and the status %+v", i, got, want, c.Machine(i).Loading())
+	}
+}
+
+// awaitJoin joins as an application does, and returns when the contact has answered.
+func awaitJoin(t *testing.T, c *Cluster, i, contact int) {
+	t.Helper()
+	c.Step(i, &core.Join{Addrs: []netip.AddrPort{c.Addr(contact)}, Insist: true})
+	if _, ok := c.RunUntil(time.Second, time.Millisecond, func() bool { return !c.Machine(i).JoinWaitsFor(c.Addr(contact)) }); !ok {
+		t.Fatal("the join has not ended")
+	}
+}
+
+func TestALoneNodeDeniesNoKeyOfAMemberThatHasJoinedIt(t *testing.T) {
+	for keys := range 2 {
+		c := distantNodes(t)
+		startSide(c, span(0, 2), keys)
+		c.Start(2)
+		awaitJoin(t, c, 0, 2)
+		if c.isReady(2) != (keys == 0) {
+			t.Errorf("the member has %d keys, and the lone node says %v", keys, c.Machine(2).Loading().Err)
+		}
+		requireKeysWhenReady(t, c, 2, keys)
+	}
+}
+
+func TestAJoinWithinTheClusterBringsTheKeysOfTheContact(t *testing.T) {
+	c := distantNodes(t)
+	startSide(c, span(0, 2), 1)
+	c.Start(2)
+	c.putKey(2, "never broadcast")
+	c.Run(time.Minute)
+	awaitJoin(t, c, 0, 2)
+	requireKeysWhenReady(t, c, 0, 2)
+	c.putKey(1, "puts off anti-entropy")
+	awaitJoin(t, c, 1, 0)
+	if !c.isReady(1) {
+		t.Error("the join has made a member unready")
+	}
+	requireKeysWhenReady(t, c, 1, 3)
+}
+
+// In the state Syncing, a crash of both would leave the node waiting for an operator.
+func TestItsOwnWritesAreNoHalfSyncForANewNode(t *testing.T) {
+	c := distantNodes(t)
+	c.Start(1, 0)
+	c.putKey(1, "own")
+	c.Start(2)
+	c.joinAt(2, 1)
+	for range 1000 {
+		c.Run(time.Millisecond)
+		if state := c.Machine(1).Loading().Saved.State; state == catchup.Syncing || state == catchup.Unsure {
+			t.Fatalf("at %v the node saves the state %d", c.Now(), state)
+		}
+	}
+	requireKeysWhenReady(t, c, 1, 1)
+}
+
+func TestARestartedNodePrefersItsPeerToALoneNodeThatAnswersFirst(t *testing.T) {
+	c := distantNodes(t)
+	startSide(c, span(0, 2), 1)
+	c.Kill(1)
+	c.putKey(0, "missed")
+	c.Run(time.Minute)
+	c.SetNetwork(Network{Latency: time.Millisecond})
+	c.Start(2)
+	c.putKey(2, "lone")
+	c.CutBoth([]int{0}, []int{1})
+	c.Start(1, 2)
+	c.After(100*time.Millisecond, func() {
+		c.Heal()
+		c.joinAt(1, 0)
+	})
+	requireKeysWhenReady(t, c, 1, 3)
+}
+
+func TestSilentSeedsAreAskedAgainBeforeALateBootstrap(t *testing.T) {
+	c := distantNodes(t)
+	c.CutBoth([]int{0}, span(1, 3))
+	c.Start(1, 0)
+	c.Run(2 * catchup.Patience)
+	c.Start(2, 1)
+	if _, ok := c.RunUntil(time.Second, time.Millisecond, func() bool { return len(c.Machine(1).SilentSeeds()) == 1 }); !ok {
+		t.Error("the node names no seed to ask")
+	}
+}
