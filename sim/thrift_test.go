@@ -82,3 +82,21 @@ func TestMetadataFromBeforeTheJoinIsNeitherBroadcastNorPulled(t *testing.T) {
 		t.Errorf("%d relays and %d pulls for one write after the join", sent[wire.TypeRelay], sent[wire.TypePull])
 	}
 }
+
+func TestANodeWithoutUDPSendsNoDigestsInDatagrams(t *testing.T) {
+	sent, all := sentTypes{}, span(0, 12)
+	c := newCluster(t, Options{Nodes: len(all), Seed: 1, Timing: core.WAN(), Meddle: meddleFunc(func(from, to int, p *core.Packet) Fate {
+		if p.Lane == core.Datagram {
+			sent.Meddle(from, to, p)
+		}
+		return Fate{Lost: p.Lane == core.Datagram}
+	})})
+	c.StartAll(0)
+	c.Run(4 * time.Second)
+	clear(sent)
+	every(c, 100*time.Millisecond, func(int) { call(c, 1, 100, 0) })
+	c.Run(3 * time.Second)
+	if sent[wire.TypeHeard] > 0 || sent[wire.TypePing] == 0 {
+		t.Errorf("datagrams had %d digests and %d pings", sent[wire.TypeHeard], sent[wire.TypePing])
+	}
+}

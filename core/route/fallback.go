@@ -1,6 +1,8 @@
 package route
 
 import (
+	"slices"
+
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -42,6 +44,21 @@ func isAwaited(s *effect.Send, payload []byte) bool {
 		return true
 	}
 	return s.Urgent
+}
+
+// dropDigests drops the digests of messages that got no detour while no datagram arrives. They are many, and would be lost.
+func (r *Router) dropDigests() {
+	if !r.fallback.total {
+		return
+	}
+	out := r.cfg.Out
+	out.Sends = slices.DeleteFunc(out.Sends, func(s effect.Send) bool {
+		if s.Lane != effect.Datagram {
+			return false
+		}
+		t, _, rest, _ := wire.Next(out.Payload(&s))
+		return t == wire.TypeHeard && len(rest) == 0
+	})
 }
 
 // isDeaf reports whether no datagram has come, although some probe should have.

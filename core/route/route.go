@@ -158,7 +158,7 @@ func (r *Router) Cut(id member.NodeID) bool {
 	return p.stream.health != working || (p.stream.waiting != 0 && p.datagram.health == doubted)
 }
 
-// Choose decides how each send of this step travels, and sets its Lane and its Use. It may add sends.
+// Choose decides how each send of this step travels, and sets its Lane and its Use. It may add and drop sends.
 func (r *Router) Choose(now member.Time) {
 	r.reviewFallback(now)
 	out := r.cfg.Out
@@ -177,6 +177,7 @@ func (r *Router) Choose(now member.Time) {
 			r.cfg.Congestion.OnDetour(now, s.To)
 		}
 	}
+	r.dropDigests()
 	for i := range out.Sends {
 		if s := &out.Sends[i]; s.Lane == effect.Stream {
 			r.chooseSegments(now, s)
