@@ -43,7 +43,7 @@ func (ls *links) sampleThroughput(now member.Time, l *link, p *piece) {
 	}
 	t, lane := &l.throughput, &l.lanes[wire.LaneBulk]
 	t.took += now.Sub(max(lane.answered, p.first))
-	t.bytes += int32(p.bytes)
+	t.bytes += p.bytes
 	if t.bytes < sampleBytes || t.took == 0 {
 		return
 	}

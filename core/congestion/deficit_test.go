@@ -102,6 +102,7 @@ func TestAWriterMayAskWhoHasItsWritesOnARouteThatOnlyDelays(t *testing.T) {
 
 func TestASurgeLeavesNoVerdict(t *testing.T) {
 	r := newRig()
+	r.now = r.now.Add(1500 * ms) // the late pings were sent after the last prompt one
 	r.probe(3*time.Second, 1500*ms)
 	if r.State(r.now) != Overloaded || r.Window(r.now, 512) != 1 {
 		t.Errorf("at first the state is %d", r.State(r.now))
