@@ -5,7 +5,7 @@
 // So all parts of a node tell one [Control] what they have measured, and ask it before they add work.
 //
 // A delay alone stops only optional work. Messages slow down on a deficit: less comes out of the network than goes in.
-// A queue before the CPU of this node needs no such proof, and takes up to seven eighths of their window.
+// A queue before the CPU of this node needs no such proof, and takes seven eighths of their window or more.
 // The [State] is the last row whose condition has begun and not ended:
 //
 //	state       begins when                                 ends when

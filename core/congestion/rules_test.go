@@ -496,8 +496,13 @@ func TestAQueueBeforeTheOwnCPUTrimsTheWindow(t *testing.T) {
 	rules{
 		"a busy sender keeps an eighth, and has no deficit": func(r *rig) bool {
 			wait(r, 100)
-			r.flow(time.Second, phases(300*ms))
+			r.flow(time.Second, phases(200*ms))
 			return r.share() == 512/8 && r.State(r.now) < Congested && r.Status(r.now).Fallbacks == 0
+		},
+		"behind a longer queue it keeps less": func(r *rig) bool {
+			wait(r, 100)
+			r.flow(time.Second, phases(300*ms))
+			return r.share() == 512/16 && r.State(r.now) < Congested && r.Status(r.now).Fallbacks == 0
 		},
 		"a short stall on a longer route leaves it whole": func(r *rig) bool {
 			wait(r, 10)

@@ -1,6 +1,7 @@
 package congestion
 
 import (
+	"math/bits"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -16,13 +17,21 @@ const (
 	// halvingsMax leaves a window of 64 KiB one small message. From congestedHalvings on, the node is Congested.
 	halvingsMax       = 9
 	congestedHalvings = 4
+	// A trimmed window still holds hundreds of tiny messages. So it is halved again at trimDelay, and with each doubling of that.
+	trimDelay = 250 * time.Millisecond
 	// The window is halved at most every shrinkEvery, and doubles every growEvery while answers are prompt.
 	shrinkEvery = slack / 2
 	growEvery   = 500 * time.Millisecond
 )
 
 // Window returns the share of an amount that may be under way to a peer now, and 1 at least.
-func (c *Control) Window(now member.Time, full int) int { return max(full>>c.halvings(now), 1) }
+func (c *Control) Window(now member.Time, full int) int {
+	halvings := c.halvings(now)
+	if halvings == congestedHalvings-1 && c.queuesForCPU(now) {
+		halvings += bits.Len64(uint64(c.overall.Mean / trimDelay))
+	}
+	return max(full>>halvings, 1)
+}
 
 func (c *Control) halvings(now member.Time) int {
 	if c.surge.cautious.Running(now) {
