@@ -144,6 +144,9 @@ func (dg *digests) tick(now member.Time) {
 // onPull ends the pauses between digests for a while, since a member depends on them.
 func (dg *digests) onPull(now member.Time) {
 	dg.pulled.Start(now, time.Duration(dg.cfg.Members.Count())*pullShare)
+	if dg.rest.Running(now) && dg.due == dg.rest.End() { // only the pause holds the next digest back
+		dg.due = min(dg.due, now.Add(dg.cfg.Timing.HeardDelay))
+	}
 	dg.rest.Stop()
 }
 
