@@ -27,7 +27,9 @@ import (
 // Each contact has ten seconds to answer, or less if the context ends. The lookup of a name has seven, or forty if the
 // deadline of the context is more than a minute away.
 //
-// A ready node syncs from a contact that is of another cluster, or has other shared facts. Join waits up to 250 ms for that; use [Node.WaitReady] for the rest.
+// A ready node syncs from a contact that is of another cluster. Join waits up to 250 ms for that; use [Node.WaitReady] for the rest.
+// Within its own cluster it tries once to fetch the contact's shared facts, and both calls wait in the same way. It skips that if it
+// is already syncing, if its store has refused a write of a member since the start, or if the contact's release is too old to tell its state.
 func (n *Node) Join(ctx context.Context, addrs ...string) (int, error) {
 	contacts, errs := n.resolve(ctx, addrs)
 	wasLoaded := n.driver.Loading().Err == nil

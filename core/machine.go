@@ -153,8 +153,8 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.writes.Flush(now)
 		m.copies.Review(now)
 	case *Join:
-		m.loader.OnJoining(in.Insist)
 		m.joiner.Start(now, in.Addrs, in.Insist)
+		m.loader.OnJoining(m.joiner.Insists())
 	case *Fetch:
 		m.fetch.Want(in.From, false)
 	case FoundingSaved:

@@ -148,13 +148,13 @@ type writeProgress struct {
 	*confirm.Tracker
 }
 
-// Each type below is the Node of one part: what that part needs of the others.
-
 // broadcastMetadata implements [metadata.Config.Broadcast]. What a node writes before anybody can know it travels with its record.
 func (m *Machine) broadcastMetadata(now Time, f *wire.MetaWrite) bool {
 	isUnknown := m.swim.Len() == 1 && len(m.joiner.Contacts()) == 0
 	return isUnknown || m.writes.AddMetadata(now, f)
 }
+
+// Each type below is the Node of one part: what that part needs of the others.
 
 // forAdmission implements [admission.Node].
 type forAdmission struct{ m *Machine }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"net/netip"
 	"testing"
 	"time"
@@ -109,4 +110,42 @@ func TestSilentSeedsAreAskedAgainBeforeALateBootstrap(t *testing.T) {
 	if _, ok := c.RunUntil(time.Second, time.Millisecond, func() bool { return len(c.Machine(1).SilentSeeds()) == 1 }); !ok {
 		t.Error("the node names no seed to ask")
 	}
+}
+
+// joinAContactThatIsAhead makes node 0 join node 1 of its cluster, whose last write it has missed.
+func joinAContactThatIsAhead(t *testing.T, meanwhile func(*Cluster)) *Cluster {
+	t.Helper()
+	c := distantNodes(t)
+	startSide(c, span(0, 3), 1)
+	c.CutBoth([]int{0}, span(1, 3))
+	c.putKey(1, "missed")
+	c.Run(30 * time.Millisecond)
+	c.Heal()
+	c.putKey(0, "own")
+	for k := range 2000 {
+		c.After(time.Duration(k)*5*time.Millisecond, func() { c.putKey(2, fmt.Sprint(k%10)) })
+	}
+	c.After(time.Millisecond, func() { meanwhile(c) })
+	awaitJoin(t, c, 0, 1)
+	if !c.Machine(0).Loading().Joining {
+		t.Fatal("the node does not fetch from its contact")
+	}
+	return c
+}
+
+func TestTheFetchAfterAJoinWithinTheClusterEnds(t *testing.T) {
+	for _, isCut := range []bool{false, true} {
+		c := joinAContactThatIsAhead(t, func(*Cluster) {})
+		if isCut {
+			c.CutBoth([]int{0}, []int{1})
+		}
+		c.Run(3 * time.Second)
+		if status := c.Machine(0).Loading(); status.Joining || status.Err != nil {
+			t.Errorf("cut %t: the status is %+v", isCut, status)
+		}
+	}
+}
+
+func TestABackgroundJoinDoesNotCancelTheFetchOfAnExplicitOne(t *testing.T) {
+	joinAContactThatIsAhead(t, func(c *Cluster) { c.Step(0, &core.Join{Addrs: []netip.AddrPort{c.Addr(2)}}) })
 }

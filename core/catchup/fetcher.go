@@ -103,6 +103,10 @@ func (f *fetcher) step(now member.Time, state Fetch, candidates []Member) (ask m
 // overdue returns when the node begins to look for another source, so that it has one at the end of the pause.
 func (f *fetcher) overdue() member.Time { return max(f.asked, f.moved).Add(f.pause / 2) }
 
+// hasRetried reports whether the first request has failed: it got no answer, stopped making progress, or has lasted for Patience.
+// A member that declines gets retryMin.
+func (f *fetcher) hasRetried(now member.Time) bool { return f.turn > 0 && now.Sub(f.began) >= retryMin }
+
 // stalled reports whether nothing has arrived for too long.
 func (f *fetcher) stalled(now member.Time) bool {
 	return !f.source.IsZero() && now.Sub(max(f.moved, f.advanced)) >= Patience

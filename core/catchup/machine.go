@@ -71,7 +71,8 @@ const (
 // Machine decides whether one run of a node is ready. It is not safe for concurrent use.
 type Machine struct {
 	id       member.NodeID
-	hadPeers bool // in its last run, or its data is that of a source
+	hadPeers bool   // its data is shared with others: peers of its last run, or a source with the same facts
+	matched  uint64 // the hash of those facts, if a new node is loaded only because they were the same
 
 	phase   phase
 	saved   Saved
@@ -126,6 +127,7 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 	if s.Others > 0 {
 		m.saved.Bootstrapped = false
 	}
+	m.reviewMatch(s)
 	var fetched member.NodeID
 	d, e := m.work(now, s)
 	for e != none {
@@ -196,7 +198,8 @@ func (m *Machine) whileSyncing(now member.Time, s *Sight) (Decision, event) {
 		m.saved = m.saved.resolved(s.Facts != 0)
 		return Decision{}, lost
 	}
-	m.expectPartOf(s, sources[max(slices.IndexFunc(sources, func(o Member) bool { return o.Facts != 0 }), 0)])
+	withFacts := slices.IndexFunc(sources, func(o Member) bool { return o.Facts != 0 })
+	m.expectPartOf(s, sources[max(slices.IndexFunc(sources, s.mayLackFactsOf), withFacts, 0)])
 	d, e := m.follow(now, s, withNeighbor(s, sources))
 	d.Err, d.Report.Expects = m.fetcher.reason(now), true
 	return d, e
@@ -213,9 +216,22 @@ func (m *Machine) expectPartOf(s *Sight, source Member) {
 		m.saved = Saved{State: Unsure, Lineage: lineage}
 	case !s.mayLackFactsOf(source): // as when the source has got them from this node
 		m.saved = Saved{State: Loaded, Lineage: lineage}
-		m.hadPeers = true
+		m.hadPeers, m.matched = true, source.Facts
 	default:
 		m.saved = Saved{State: Syncing, Lineage: lineage}
+	}
+}
+
+// reviewMatch takes back that a new node is loaded, if it meets other facts before its first sync has ended.
+func (m *Machine) reviewMatch(s *Sight) {
+	if m.matched == 0 || m.phase >= alone {
+		m.matched = 0
+		return
+	}
+	hasMore := func(o Member) bool { return o.Data == Loaded && o.Facts != m.matched && s.mayLackFactsOf(o) }
+	if i := slices.IndexFunc(s.Members, hasMore); i >= 0 {
+		m.saved, m.matched = Saved{}, 0
+		m.expectPartOf(s, s.Members[i])
 	}
 }
 
@@ -295,6 +311,10 @@ func (m *Machine) whileMerging(now member.Time, s *Sight) (Decision, event) {
 		return Decision{}, outweighed
 	}
 	d, e := m.follow(now, s, sources)
+	isNeeded := func(o Member) bool { return !o.Optional || m.Lacks(&o.Report) }
+	if e == none && m.fetcher.hasRetried(now) && !slices.ContainsFunc(sources, isNeeded) { // anti-entropy brings the rest
+		return Decision{Fetched: d.Source}, done
+	}
 	d.Stale = weight > Light && slices.ContainsFunc(sources, s.mayLackFactsOf)
 	d.Joining = slices.ContainsFunc(sources, func(o Member) bool { return o.Contact })
 	return d, e

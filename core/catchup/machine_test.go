@@ -310,3 +310,18 @@ func TestTheSourceIsAskedAgainAtThePaceOfItsAnswers(t *testing.T) {
 		}
 	}
 }
+
+func TestOneSourceWithTheSameFactsDoesNotHideAHalfSync(t *testing.T) {
+	same, both := scene{members: with(lone), facts: lone.Facts}, scene{members: with(lone, ready), facts: lone.Facts}
+	for _, first := range []scene{same, both} {
+		m := New(0, member.NodeID{'z'}, Past{})
+		var d Decision
+		for i, c := range []scene{first, both, {members: with(fresh), facts: 5}} {
+			now := member.Time(0).Add(time.Duration(i) * s)
+			d = m.Step(now, c.sight(now, member.NodeID{}))
+		}
+		if want := (Saved{State: Syncing, Lineage: ours}); d.Saved != want {
+			t.Errorf("with %d sources at first it saves %+v, want %+v", len(first.members), d.Saved, want)
+		}
+	}
+}

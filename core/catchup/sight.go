@@ -32,6 +32,8 @@ type Member struct {
 	Contact, Joiner, Near bool
 	// Wanted is set from when [Machine.Wants] has held for it until [Decision.Fetched] names it, or it has the same facts.
 	Wanted bool
+	// Optional is set if it is wanted only because the application has joined it. Within a cluster, that fetch is tried once.
+	Optional bool
 	// Stranger is set if [Machine.IsStranger] has ever held for it.
 	Stranger bool
 	// Weight is the highest that [Machine.Weigh] has returned for it.

@@ -135,6 +135,11 @@ func (j *Joiner) WaitsFor(addr netip.AddrPort) bool {
 	return slices.ContainsFunc(j.open, func(one attempt) bool { return one.at() == addr })
 }
 
+// Insists reports whether any open join insists.
+func (j *Joiner) Insists() bool {
+	return slices.ContainsFunc(j.open, func(one attempt) bool { return one.insists() })
+}
+
 // LastSeq returns the number of the last join that was sent.
 func (j *Joiner) LastSeq() wire.Seq { return j.seq }
 

@@ -21,6 +21,7 @@ type peer struct {
 	contact  bool             // it has answered a join of this node
 	joiner   bool             // this node has answered a join of it
 	wanted   bool             // see [catchup.Member.Wanted]
+	optional bool             // see [catchup.Member.Optional]
 	stranger bool             // see [catchup.Member.Stranger]
 	hasFacts bool             // its join has said that it is ready, and has facts
 	asked    bool             // for its state
@@ -78,7 +79,10 @@ func (p *peer) take(now member.Time, s *wire.SyncState) {
 }
 
 func (p *peer) member() catchup.Member {
-	return catchup.Member{ID: p.id, Report: reportOf(p.state), Heard: p.heard, Contact: p.contact, Joiner: p.joiner, Wanted: p.wanted, Stranger: p.stranger, Weight: p.weight}
+	return catchup.Member{
+		ID: p.id, Report: reportOf(p.state), Heard: p.heard, Contact: p.contact, Joiner: p.joiner,
+		Wanted: p.wanted, Optional: p.optional, Stranger: p.stranger, Weight: p.weight,
+	}
 }
 
 func reportOf(s *wire.SyncState) catchup.Report {

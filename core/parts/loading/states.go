@@ -42,7 +42,7 @@ func (l *Loader) AddToDigest(to member.NodeID) {
 	}
 }
 
-// OnJoining notes that joins begin, and whether the application has asked for them.
+// OnJoining notes that joins begin, and whether the application has asked for any that is open.
 func (l *Loader) OnJoining(isExplicit bool) { l.explicitJoin = isExplicit }
 
 // AddToJoin tells a contact if this node is ready and has facts. The state itself has to wait until the contact's release is known.
@@ -52,8 +52,9 @@ func (l *Loader) AddToJoin() {
 	}
 }
 
-// OnJoin takes what AddToJoin has added, which may be nil, after the join was answered. So a lone node stops denying keys
-// before the joiner's call returns. If it has none, it asks at once: the joiner's state comes before them on the stream.
+// OnJoin takes what AddToJoin has added, which may be nil, after the join was answered. A lone node thus learns that the
+// joiner has facts, and stops denying keys before the joiner's call returns. A lone node without facts also asks for them at once.
+// That is safe, since the stream delivers the joiner's state before its facts.
 func (l *Loader) OnJoin(now member.Time, from effect.Peer, theirs *wire.Context) {
 	p := l.peers.byID[from.ID]
 	if theirs == nil || p == nil || !l.report.Lone {
@@ -159,7 +160,10 @@ func (l *Loader) keep(now member.Time, from effect.Peer, s *wire.SyncState) {
 	p := l.peers.add(now, from.ID)
 	p.take(now, s)
 	p.contact = p.contact || o.Contact
-	p.wanted = p.wanted || o.Wanted
+	if o.Wanted {
+		p.optional = (p.optional || !p.wanted) && !l.machine.Wants(&o.Report)
+		p.wanted = true
+	}
 	p.stranger = p.stranger || l.machine.IsStranger(&o.Report)
 	waitsToo := o.Contact && !o.Ready
 	p.follows = p.follows || waitsToo || s.Kind == wire.SyncQuestion
