@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -48,8 +49,17 @@ func (a *agent) watch(ctx context.Context, paths []string) (*herd, error) {
 	return h, harness.Sleep(ctx, 2*time.Second)
 }
 
+// dialWithoutLinger opens a connection that frees its port when it is closed. Three herds in TIME_WAIT would use up all ports.
+func dialWithoutLinger(ctx context.Context, network, addr string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		_ = tcp.SetLinger(0) // the connection works without it
+	}
+	return conn, err
+}
+
 func (h *herd) follow(answers *atomic.Int64, url, index string) error {
-	client := http.Client{Transport: &http.Transport{DisableCompression: true}}
+	client := http.Client{Transport: &http.Transport{DisableCompression: true, DialContext: dialWithoutLinger}}
 	defer client.CloseIdleConnections()
 	buffer := make([]byte, 64<<10)
 	for {
