@@ -26,6 +26,9 @@ func (m *Machine) finish(now Time) {
 		m.messages.SetEpoch(now, epoch)
 		m.writes.SetEpoch(now, epoch)
 	}
+	if m.loader.HasSynced() && m.contact.MustAdvertise() {
+		m.writes.Advertise(now)
+	}
 	m.sync.NoteRoot(now)
 	m.gossip.push(now)
 	m.finishWrites(now)

@@ -150,8 +150,11 @@ type writeProgress struct {
 
 // broadcastMetadata implements [metadata.Config.Broadcast]. What a node writes before anybody can know it travels with its record.
 func (m *Machine) broadcastMetadata(now Time, f *wire.MetaWrite) bool {
-	isUnknown := m.swim.Len() == 1 && len(m.joiner.Contacts()) == 0
-	return isUnknown || m.writes.AddMetadata(now, f)
+	if m.swim.Len() == 1 && len(m.joiner.Contacts()) == 0 {
+		return true
+	}
+	m.contact.OnMetadata()
+	return m.writes.AddMetadata(now, f)
 }
 
 // Each type below is the Node of one part: what that part needs of the others.
@@ -246,6 +249,10 @@ func (n forWrites) HeldUntil() Time            { return n.m.copies.HeldUntil() }
 func (n forWrites) Laggards() []member.NodeID  { return n.m.confirm.Laggards() }
 func (n forWrites) OnState(now Time, from Peer, s *wire.State, hops uint8) {
 	n.m.metaSync.OnRelayedState(now, from, s, hops)
+}
+
+func (n forWrites) OnAdvert(now Time, from Peer, a *wire.Advert) {
+	n.m.metaSync.OnOwnersAdvert(now, from, a)
 }
 
 func (n forWrites) OnMetaWrite(now Time, from Peer, f *wire.MetaWrite) {

@@ -1,9 +1,14 @@
 package sim
 
 import (
+	"fmt"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 func TestANewNodeIsKnownToAllBeforeTheNextGossipRound(t *testing.T) {
@@ -53,5 +58,42 @@ func TestNodesThatStartOneByOneWithoutUDPBootstrapSoon(t *testing.T) {
 			c.Start(i, slices.DeleteFunc(span(0, 3), func(k int) bool { return k == i })...)
 		}
 		until(t, c, 3*time.Second, "a bootstrap", func() bool { return slices.ContainsFunc(all, c.isReady) })
+	}
+}
+
+// A rolling restart stops the next node as soon as one is ready. An agent publishes its services while it joins.
+func TestAllHaveTheMetadataOfARestartedNodeSoonAfterItIsReady(t *testing.T) {
+	const soon = 550 * time.Millisecond // a simulated member has no handshake that brings the record, so it needs the broadcast twice
+	for _, nodes := range []int{3, 7, 40, 150} {
+		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
+			c := newCluster(t, Options{Nodes: nodes, Seed: 1})
+			c.StartAll(time.Second)
+			until(t, c, time.Minute, "full views", c.Full)
+			c.Run(10 * time.Second)
+			for round := range 12 {
+				i, size, duringJoin := round%nodes, []int{10, 2000, 20_000}[round%3], round%2 == 1
+				put := &core.Put{Key: "services", Value: make([]byte, size+round)}
+				c.Kill(i)
+				c.nodes[i].epoch = member.Epoch((time.Hour + time.Duration(c.Now())) / member.EpochResolution) // as a real node takes it
+				c.Start(i)
+				if !duringJoin {
+					c.Step(i, put)
+				}
+				c.Step(i, &core.Join{Addrs: []netip.AddrPort{c.nodes[(i+nodes-1)%nodes].addr}})
+				if duringJoin {
+					c.Step(i, put)
+				}
+				c.RunUntil(5*time.Second, time.Millisecond, func() bool { return c.isReady(i) })
+				lacks := func(n *node) bool {
+					held := 0
+					n.machine.EachMeta(c.nodes[i].id, func(_ string, value []byte) { held = len(value) })
+					return held != size+round
+				}
+				if took, _ := c.RunUntil(time.Minute, time.Millisecond, func() bool { return !slices.ContainsFunc(c.nodes, lacks) }); took > soon {
+					t.Errorf("round %d: %d bytes, written during the join: %v; all have them after %v", round, size, duringJoin, took)
+				}
+				c.Run(200 * time.Millisecond)
+			}
+		})
 	}
 }

@@ -308,6 +308,9 @@ func (f *follower) AskAfter(id member.NodeID, at member.Time) {
 	m.askAfter = max(m.askAfter, at)
 }
 
+// AskAgain allows the next question about an owner at once.
+func (f *follower) AskAgain(id member.NodeID) { f.ownerOf(id).miss().askAfter = 0 }
+
 // Drop forgets an owner that is no longer a member.
 func (f *follower) Drop(id member.NodeID) {
 	if o := f.find(id); o != nil && o != f.own {

@@ -121,9 +121,7 @@ func (c *Contact) tellOthers(now member.Time, news []member.NodeID) {
 		return
 	}
 	// An advert in place of the metadata would make all ask this node at once.
-	news = slices.DeleteFunc(news, func(id member.NodeID) bool {
-		return !c.node.MetadataFits(id, c.payloadMax-c.swim.RecordSize(id))
-	})
+	news = slices.DeleteFunc(news, func(id member.NodeID) bool { return !c.fitsDatagram(id) })
 	for _, to := range c.swim.AppendLive(nil) {
 		v, _ := c.swim.Lookup(to.ID)
 		hasStream := func(one arrival) bool { return one.peer.ID == to.ID && one.stream.Running(now) }
@@ -136,6 +134,11 @@ func (c *Contact) tellOthers(now member.Time, news []member.NodeID) {
 			c.swim.Introduce(now, id)
 		}
 	}
+}
+
+// fitsDatagram reports whether one datagram holds the record and all metadata of a member.
+func (c *Contact) fitsDatagram(id member.NodeID) bool {
+	return c.node.MetadataFits(id, c.payloadMax-c.swim.RecordSize(id))
 }
 
 func (a *arrivals) index(id member.NodeID) int {

@@ -28,7 +28,8 @@ type Contact struct {
 	payloadMax int
 
 	rush
-	arrivals arrivals
+	arrivals        arrivals
+	changed, synced bool // see advertise.go
 
 	// Reused.
 	joinAck wire.JoinAck

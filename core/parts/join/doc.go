@@ -13,6 +13,7 @@
 //   - answers.go: what ends or redirects one;
 //   - contact.go: the answer to the join of another node;
 //   - arrivals.go: how the members hear of that node at once;
+//   - advertise.go: when it tells them itself;
 //   - newcomers.go: referrals, and the rounds of a rush.
 //
 // The driver decides where to join and when to try again (internal/node/seeding). Package admission decides whether a

@@ -140,6 +140,15 @@ func (d *Syncer) OnAdvert(now member.Time, from effect.Peer, a *wire.Advert) {
 	}
 }
 
+// OnOwnersAdvert handles the announcement that a member broadcasts once after its start. It does not wait for the
+// answer to an earlier question, since that may have gone to a member which lacks the metadata, too.
+func (d *Syncer) OnOwnersAdvert(now member.Time, owner effect.Peer, a *wire.Advert) {
+	if d.Pending(a.Owner) {
+		d.metadata.AskAgain(a.Owner)
+	}
+	d.OnAdvert(now, owner, a)
+}
+
 // OnDelta handles a range of the writes of a member.
 func (d *Syncer) OnDelta(now member.Time, from effect.Peer, delta *wire.Delta) {
 	if publicKey := d.owner(delta.Owner, delta.Generation); publicKey != nil {

@@ -60,6 +60,21 @@ func (w *Broadcaster) AddMetadata(now member.Time, f *wire.MetaWrite) bool {
 	return true
 }
 
+// Advertise broadcasts the version of this node's metadata. Members that lack it, or the node's record, ask for them.
+func (w *Broadcaster) Advertise(now member.Time) {
+	b, self := &w.metadataBatch, w.swim.IDOf(0)
+	if b.content != nil { // the writes that wait show the same
+		return
+	}
+	b.generation, b.after = w.metadata.Stamp(self)
+	b.content = b.begun(0)
+	if b.after > 0 {
+		b.content = wire.Append(b.content, &wire.Advert{Owner: self, Generation: b.generation, Version: b.after})
+	}
+	w.publishMetadata(now)
+	w.Flush(now)
+}
+
 // publishMetadata publishes the writes of metadata that wait, with the signature of the state, if that is due.
 func (w *Broadcaster) publishMetadata(now member.Time) {
 	b, store, self := &w.metadataBatch, w.metadata, w.swim.IDOf(0)
@@ -132,6 +147,16 @@ func (w *Broadcaster) takeState(now member.Time, e *effect.Event, body []byte) e
 		w.node.OnState(now, w.peer(e.ID), &w.state, max(e.Hops, 1))
 	}
 	w.state = wire.State{} // it points into the payload
+	return err
+}
+
+// takeAdvert takes the version of metadata that came in a broadcast of its owner.
+func (w *Broadcaster) takeAdvert(now member.Time, e *effect.Event, body []byte) error {
+	var a wire.Advert
+	err := a.Decode(body)
+	if err == nil {
+		w.node.OnAdvert(now, w.peer(e.ID), &a)
+	}
 	return err
 }
 

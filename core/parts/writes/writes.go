@@ -35,9 +35,10 @@ type Node interface {
 	// Laggards returns the members for which receipts do not wait.
 	Laggards() []member.NodeID
 
-	// OnMetaWrite and OnState take metadata that its owner has broadcast.
+	// OnMetaWrite, OnState and OnAdvert take metadata that its owner has broadcast.
 	OnMetaWrite(now member.Time, from effect.Peer, f *wire.MetaWrite)
 	OnState(now member.Time, from effect.Peer, s *wire.State, hops uint8)
+	OnAdvert(now member.Time, from effect.Peer, a *wire.Advert)
 }
 
 // Config has what a [Broadcaster] needs. All fields are required.
@@ -189,6 +190,8 @@ func (w *Broadcaster) take(now member.Time, e *effect.Event) bool {
 			err = w.takeMetaWrite(now, e, body)
 		case e.Key == metaTopic && t == wire.TypeState:
 			err = w.takeState(now, e, body)
+		case e.Key == metaTopic && t == wire.TypeAdvert:
+			err = w.takeAdvert(now, e, body)
 		}
 		if err != nil {
 			w.malformed++
