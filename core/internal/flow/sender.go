@@ -24,7 +24,7 @@ const (
 )
 
 const (
-	// A batch should take batchTime, or batchTrips round trips if that is longer. The link is idle
+	// A batch should fill the link for batchTime, or batchTrips round trips if that is longer. The link is idle
 	// for one round trip after each batch, and a probe may wait behind a whole batch.
 	batchTime  = 250 * time.Millisecond
 	batchTrips = 5
@@ -196,7 +196,7 @@ func (t *transfer) resize(elapsed time.Duration) {
 	if !isFull {                                                       // its time says more about the round trip than about the speed
 		return
 	}
-	fits := int64(t.size) * int64(max(batchTime, batchTrips*t.trip)) / int64(elapsed)
+	fits := int64(t.size) * int64(max(batchTime, batchTrips*t.trip)) / int64(max(elapsed-t.trip, time.Microsecond))
 	t.room = int(max(min(fits, 2*int64(t.room), batchMax), batchMin))
 }
 
