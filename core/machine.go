@@ -139,7 +139,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case *Outdated:
 		m.swim.TellOutdated(now, in.From)
 	case *Unread:
-		m.control.OnWait(now, in.Waited)
+		m.control.OnUnread(now, in.Waited)
 		if in.Waited > 0 {
 			m.control.OnDatagram(now)
 		}
@@ -284,6 +284,7 @@ func (m *Machine) tick(now Time) {
 	m.ledger.Tick(now)
 	m.roster.trim(now)
 	m.electorate.trim(now)
+	m.control.OnUnread(now, 0)
 }
 
 // Deadline returns when the machine next wants a Tick. It is in the past while messages wait to

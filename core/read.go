@@ -374,8 +374,10 @@ func (m *Machine) WrongClocks() []WrongClock { return m.clocks.Wrong() }
 // Congestion returns whether this node has fallen back to plain gossip, and how its budget for extra work stands.
 func (m *Machine) Congestion(now Time) congestion.Status { return m.control.Status(now) }
 
-// Overdue reports whether the next Tick may find that a probe has no answer; see [Unread].
-func (m *Machine) Overdue(now Time) bool { return m.swim.Overdue(now) }
+// Overdue reports whether the next Tick may find that a probe or a broadcast has no answer; see [Unread].
+func (m *Machine) Overdue(now Time) bool {
+	return m.swim.Overdue(now) || m.messages.Overdue(now) || m.writes.Broadcasts().Overdue(now) || now >= m.confirm.Deadline()
+}
 
 // Outruns reports whether a publisher of messages should wait, since the network is congested.
 func (m *Machine) Outruns(now Time) bool { return m.messages.Outruns(now) }

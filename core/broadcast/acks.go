@@ -146,6 +146,10 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 		}
 		tr.handouts.settleLane(now, lane, tr.cfg.Congestion.Overall().Mean)
 	}
+	if timeout := tr.links.timeoutOf(l, which); which != wire.LaneBulk && tr.cfg.Congestion.MayBeUnread(now, p.sent.Add(timeout)) {
+		tr.links.setDue(lane, p, tr.links.nextLook(now, now.Add(timeout)))
+		return
+	}
 	if which != wire.LaneBulk && lane.answered < p.first {
 		tr.cfg.Congestion.OnTimeout(now, l.peer.ID, p.first)
 	}

@@ -146,6 +146,9 @@ func (ls *links) entrust(now member.Time, l *link, which wire.Lane, p *piece) {
 	ls.setDue(&l.lanes[which], p, now.Add(ls.reportWait(l, which, p.broadcast)))
 }
 
+// Overdue reports whether the next Tick may find that an ack is late.
+func (m *Machine) Overdue(now member.Time) bool { return now >= m.links.laneDue }
+
 // eachOverdue calls visit for each piece whose ack or report is overdue.
 func (ls *links) eachOverdue(now member.Time, visit func(l *link, which wire.Lane, n wire.Number)) {
 	if now < ls.laneDue {

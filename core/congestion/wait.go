@@ -12,6 +12,7 @@ type wait struct {
 	longest time.Duration
 	at      member.Time
 	usual   time.Duration // the moving average for packets
+	unread  time.Duration // see OnUnread
 }
 
 const (
@@ -36,6 +37,18 @@ func (c *Control) OnWait(now member.Time, waited time.Duration) {
 func (c *Control) OnPacketWait(now member.Time, waited time.Duration) {
 	c.wait.usual += (min(waited, c.cfg.Period) - c.wait.usual) / 32
 	c.OnWait(now, waited)
+}
+
+// OnUnread is OnWait for the oldest datagram that this node has not read yet. Call it before a tick, and with 0 after it.
+func (c *Control) OnUnread(now member.Time, waited time.Duration) {
+	c.wait.unread = waited
+	c.OnWait(now, waited)
+}
+
+// MayBeUnread reports whether an answer that has arrived by some time may still be waiting for the CPU of this node.
+// Then it is not lost, and whatever is sent in its place would bring further answers into that queue.
+func (c *Control) MayBeUnread(now, due member.Time) bool {
+	return c.wait.unread >= waitMin && now.Add(-c.wait.unread) < due
 }
 
 // waited returns the longest wait, halved for each period since.

@@ -267,6 +267,7 @@ func (cs *confirmations) prolong() {
 
 // onLate finds out who holds up the waits, and whether laggards have caught up. A question costs three times as many
 // packets as a write, and repairs losses. So it is not asked if the members that are lacking are known, and only late.
+// Nor is it while this node has yet to read datagrams from the first half of the wait.
 func (cs *confirmations) onLate(now member.Time) {
 	c := cs.coverage
 	cs.looked = now
@@ -287,7 +288,8 @@ func (cs *confirmations) onLate(now member.Time) {
 		overdue := cs.control.Unqueued(now) && now.Sub(max(cs.inquiry.askedAt, cs.waiting[0].sent)) > inquiryAgain
 		ask = nobodyTells || overdue || slices.ContainsFunc(cs.holdingUp(), lost)
 	}
-	if ask {
+	isUnread := len(cs.waiting) > 0 && cs.control.MayBeUnread(now, now.Add(-now.Sub(cs.waiting[0].sent)/2))
+	if ask && !isUnread {
 		cs.inquiry.ask(now)
 	}
 }
