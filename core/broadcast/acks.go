@@ -146,8 +146,8 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 		}
 		tr.handouts.settleLane(now, lane, tr.cfg.Congestion.Overall().Mean)
 	}
-	if timeout := tr.links.timeoutOf(l, which); which != wire.LaneBulk && tr.cfg.Congestion.MayBeUnread(now, p.sent.Add(timeout)) {
-		tr.links.setDue(lane, p, tr.links.nextLook(now, now.Add(timeout)))
+	if again, unread := tr.cfg.Congestion.MayBeUnread(now, p.sent.Add(tr.links.timeoutOf(l, which))); unread && which != wire.LaneBulk {
+		tr.links.setDue(lane, p, again)
 		return
 	}
 	if which != wire.LaneBulk && lane.answered < p.first {

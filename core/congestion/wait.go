@@ -45,10 +45,10 @@ func (c *Control) OnUnread(now member.Time, waited time.Duration) {
 	c.OnWait(now, waited)
 }
 
-// MayBeUnread reports whether an answer that has arrived by some time may still be waiting for the CPU of this node.
-// Then it is not lost, and whatever is sent in its place would bring further answers into that queue.
-func (c *Control) MayBeUnread(now, due member.Time) bool {
-	return c.wait.unread >= waitMin && now.Add(-c.wait.unread) < due
+// MayBeUnread reports whether an answer that has arrived by some time may still be waiting for the CPU of this node, and
+// when to look again. Such an answer is not lost, and whatever is sent in its place would bring further ones into that queue.
+func (c *Control) MayBeUnread(now, due member.Time) (again member.Time, unread bool) {
+	return now.Add(min(c.wait.unread, slack)), c.wait.unread >= waitMin && now.Add(-c.wait.unread) < due
 }
 
 // waited returns the longest wait, halved for each period since.

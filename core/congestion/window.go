@@ -27,8 +27,8 @@ const (
 // Window returns the share of an amount that may be under way to a peer now, and 1 at least.
 func (c *Control) Window(now member.Time, full int) int {
 	halvings := c.halvings(now)
-	if halvings == congestedHalvings-1 && c.queuesForCPU(now) {
-		halvings += bits.Len64(uint64(c.overall.Mean / trimDelay))
+	if halvings >= congestedHalvings-1 && c.queuesForCPU(now) {
+		halvings = max(halvings, congestedHalvings-1+bits.Len64(uint64(c.overall.Mean/trimDelay)))
 	}
 	return max(full>>halvings, 1)
 }

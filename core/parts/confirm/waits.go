@@ -45,6 +45,7 @@ type confirmations struct {
 	waiting []*Wait     // in the order of upTo and of their timeouts
 	seen    uint64      // the version of coverage at the last look
 	looked  member.Time // when the waits were last found late
+	reading member.Time // until when this node reads the datagrams that may end them
 	warned  member.Time // when a wait last ended without some member
 	// lostWrites runs while a wait may be for writes of an epoch that has ended, which nobody follows.
 	lostWrites effect.Timer
@@ -235,7 +236,7 @@ func (cs *confirmations) askDue() member.Time {
 			due = min(due, max(short, asked.Add(min(trips, pause))))
 		}
 	}
-	return due
+	return max(due, cs.reading)
 }
 
 func (cs *confirmations) deadline() member.Time {
@@ -251,9 +252,21 @@ func (cs *confirmations) tick(now member.Time) {
 		cs.coverage.readReceipts(now, cs.broadcasts.Awaited) // they may tell who need not be named
 		cs.settle(now)
 	}
-	if now >= cs.askDue() {
+	if now >= cs.askDue() && !cs.readsFirst(now) {
 		cs.onLate(now)
 	}
+}
+
+// readsFirst puts off a question while this node has yet to read datagrams from the first half of the oldest wait.
+func (cs *confirmations) readsFirst(now member.Time) bool {
+	if len(cs.waiting) == 0 {
+		return false
+	}
+	again, unread := cs.control.MayBeUnread(now, now.Add(-now.Sub(cs.waiting[0].sent)/2))
+	if unread {
+		cs.reading = again
+	}
+	return unread
 }
 
 // prolong gives the waits the bound of the present round trip, which the pauses between questions follow, too. Otherwise
@@ -267,7 +280,6 @@ func (cs *confirmations) prolong() {
 
 // onLate finds out who holds up the waits, and whether laggards have caught up. A question costs three times as many
 // packets as a write, and repairs losses. So it is not asked if the members that are lacking are known, and only late.
-// Nor is it while this node has yet to read datagrams from the first half of the wait.
 func (cs *confirmations) onLate(now member.Time) {
 	c := cs.coverage
 	cs.looked = now
@@ -288,8 +300,7 @@ func (cs *confirmations) onLate(now member.Time) {
 		overdue := cs.control.Unqueued(now) && now.Sub(max(cs.inquiry.askedAt, cs.waiting[0].sent)) > inquiryAgain
 		ask = nobodyTells || overdue || slices.ContainsFunc(cs.holdingUp(), lost)
 	}
-	isUnread := len(cs.waiting) > 0 && cs.control.MayBeUnread(now, now.Add(-now.Sub(cs.waiting[0].sent)/2))
-	if ask && !isUnread {
+	if ask {
 		cs.inquiry.ask(now)
 	}
 }
