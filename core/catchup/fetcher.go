@@ -104,8 +104,10 @@ func (f *fetcher) step(now member.Time, state Fetch, candidates []Member) (ask m
 func (f *fetcher) overdue() member.Time { return max(f.asked, f.moved).Add(f.pause / 2) }
 
 // hasRetried reports whether the first request has failed: it got no answer, stopped making progress, or has lasted for Patience.
-// A member that declines gets retryMin.
-func (f *fetcher) hasRetried(now member.Time) bool { return f.turn > 0 && now.Sub(f.began) >= retryMin }
+// A member that declines gets retryMin. A slow frame that is still arriving is progress.
+func (f *fetcher) hasRetried(now member.Time) bool {
+	return f.turn > 0 && (now.Sub(max(f.began, f.advanced)) >= retryMin || now.Sub(f.began) >= Patience)
+}
 
 // stalled reports whether nothing has arrived for too long.
 func (f *fetcher) stalled(now member.Time) bool {
