@@ -111,3 +111,24 @@ func TestANodeDoesNotKnockAtAContactThatItHasJustJoined(t *testing.T) {
 		t.Errorf("it knocks after a second: %v; after a minute: %v", soon, later)
 	}
 }
+
+func TestANodeAdvertisesItselfToAClusterThatItJoinsAfterItsFirstSync(t *testing.T) {
+	m, now := withMembers(t, 1)
+	m.Step(now, &Put{Key: "k", Value: make([]byte, 2000)})
+	m.contact.MustAdvertise()
+	for _, tt := range []struct {
+		members int
+		want    bool
+	}{{2, false}, {10, true}, {11, false}, {100, false}} {
+		m.Step(now, &Join{Addrs: []netip.AddrPort{newPerson(2).addr}})
+		var view []byte
+		for i := 2; i <= tt.members; i++ {
+			view = wire.Append(view, newPerson(i).record(alive))
+		}
+		view = wire.Append(view, &wire.JoinAck{Seq: m.joiner.LastSeq(), Status: wire.JoinAccepted})
+		m.Step(now, &Receive{From: newPerson(2).peer(Stream), Payload: view})
+		if got := m.contact.MustAdvertise(); got != tt.want {
+			t.Errorf("with %d members: %v", tt.members, got)
+		}
+	}
+}

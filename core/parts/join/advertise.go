@@ -6,18 +6,35 @@ import "github.com/hearsay-gossip/hearsay/member"
 // A rolling restart stops the next node at that moment. The announcement of a contact is cheaper, but it has limits and
 // may be lost. So a node relies on that only while its cluster is forming.
 
-// OnMetadata notes that this node has written metadata which its joins did not carry.
-func (c *Contact) OnMetadata() { c.changed = true }
+// advertising is what decides about that broadcast.
+type advertising struct {
+	written bool // this node has made writes that its joins did not carry
+	joined  bool // it has joined somebody; those that join it sync from it
+	members int  // how many were live at the last decision; 0 if one is due
+}
 
-// MustAdvertise reports, at most once, that this node has to advertise itself in a broadcast. Call it from the end of the initial sync on.
+// OnWrite notes a write of this node, whose broadcast reaches only the members that it knows so far.
+func (c *Contact) OnWrite() { c.advertising.written = true }
+
+// onJoined makes another decision due if a join of this node has shown that the last one left out most members.
+func (a *advertising) onJoined(live int) {
+	a.joined = true
+	if live > 2*a.members {
+		a.members = 0
+	}
+}
+
+// MustAdvertise reports whether this node has to advertise itself in a broadcast now. Call it from the end of the initial sync on.
 func (c *Contact) MustAdvertise() bool {
-	if c.synced {
+	a := &c.advertising
+	if a.members > 0 {
 		return false
 	}
-	c.synced = true
 	older, recent := c.countByAge()
-	wasAnnounced := !c.changed && c.fitsDatagram(c.swim.IDOf(0))
-	return recent < RushMin && (older > 0 || !wasAnnounced)
+	a.members = 1 + older + recent
+	isCrowd := recent >= max(RushMin, older/4)
+	wasAnnounced := (!a.written || !a.joined) && c.fitsDatagram(c.swim.IDOf(0))
+	return !isCrowd && (older > 0 || !wasAnnounced)
 }
 
 // countByAge counts the live members that have started well before this node, and the others. In a crowd of those, a

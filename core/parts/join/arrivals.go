@@ -44,6 +44,7 @@ const (
 // OnJoined notes a node that has answered a join of this one. Only the first that has met it announces it, and
 // only if that is ready. When all restart together, each has several contacts, and those are announced by their own.
 func (c *Contact) OnJoined(now member.Time, p effect.Peer, isReady bool) {
+	c.advertising.onJoined(c.swim.Live())
 	isFirst := c.joiner.knowsOthers != p.ID
 	c.arrive(now, arrival{peer: p, isNews: isReady && isFirst && c.isNews(p.ID)})
 }

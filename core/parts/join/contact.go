@@ -28,8 +28,8 @@ type Contact struct {
 	payloadMax int
 
 	rush
-	arrivals        arrivals
-	changed, synced bool // see advertise.go
+	arrivals    arrivals
+	advertising advertising
 
 	// Reused.
 	joinAck wire.JoinAck

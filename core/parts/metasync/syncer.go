@@ -140,7 +140,7 @@ func (d *Syncer) OnAdvert(now member.Time, from effect.Peer, a *wire.Advert) {
 	}
 }
 
-// OnOwnersAdvert handles the announcement that a member broadcasts once after its start. It does not wait for the
+// OnOwnersAdvert handles the announcement that a member broadcasts when it has joined. It does not wait for the
 // answer to an earlier question, since that may have gone to a member which lacks the metadata, too.
 func (d *Syncer) OnOwnersAdvert(now member.Time, owner effect.Peer, a *wire.Advert) {
 	if d.Pending(a.Owner) {

@@ -22,9 +22,12 @@ type metadataBatch struct {
 	replaced bool            // a later write has one of those keys; it and all that follow are not in content
 	count    wire.Version    // of the writes in content
 	more     bool            // see ExpectMetadata
+	advert   bool            // see Advertise
 }
 
-func (b *metadataBatch) empty() { b.content, b.keys, b.replaced, b.count = nil, nil, false, 0 }
+func (b *metadataBatch) empty() {
+	b.content, b.keys, b.replaced, b.count, b.advert = nil, nil, false, 0, false
+}
 
 // ExpectMetadata says whether another write follows the next one at once. The batch then waits for it, or for Publish.
 func (w *Broadcaster) ExpectMetadata(more bool) { w.metadataBatch.more = more }
@@ -62,15 +65,11 @@ func (w *Broadcaster) AddMetadata(now member.Time, f *wire.MetaWrite) bool {
 
 // Advertise broadcasts the version of this node's metadata. Members that lack it, or the node's record, ask for them.
 func (w *Broadcaster) Advertise(now member.Time) {
-	b, self := &w.metadataBatch, w.swim.IDOf(0)
-	if b.content != nil { // the writes that wait show the same
-		return
+	b := &w.metadataBatch
+	if b.content == nil {
+		b.generation, b.after = w.metadata.Stamp(w.swim.IDOf(0))
 	}
-	b.generation, b.after = w.metadata.Stamp(self)
-	b.content = b.begun(0)
-	if b.after > 0 {
-		b.content = wire.Append(b.content, &wire.Advert{Owner: self, Generation: b.generation, Version: b.after})
-	}
+	b.content, b.advert = b.begun(0), true
 	w.publishMetadata(now)
 	w.Flush(now)
 }
@@ -93,6 +92,9 @@ func (w *Broadcaster) publishMetadata(now member.Time) {
 			state.Delta, b.content = *delta, append([]byte(nil), b.head...)
 		}
 		b.content = wire.Append(b.content, state)
+	}
+	if b.advert && version > 0 {
+		b.content = wire.Append(b.content, &wire.Advert{Owner: self, Generation: generation, Version: version})
 	}
 	number, published := b.publish(now, w.broadcasts, w.metadataPause(now))
 	if !published {
