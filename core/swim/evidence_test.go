@@ -61,3 +61,15 @@ func TestAPauseIsLeftOutOnce(t *testing.T) {
 	}
 	r.wantClock(began)
 }
+
+func TestASuspicionDoesNotSpinWhileTheClockStandsStill(t *testing.T) {
+	r := newRig(t, 4)
+	r.suspectBy(1, 2)
+	r.now = r.now.Add(LAN().SuspicionMax / 2)
+	s := &r.entry(1).suspicion
+	s.started, s.next = r.evidence.connectedTime(r.now).Add(1-LAN().Suspicion), r.now
+	r.judge.tick(r.now)
+	if pause := s.next.Sub(r.now); pause < time.Millisecond {
+		t.Errorf("it is due again after %v", pause)
+	}
+}

@@ -362,11 +362,22 @@ func (j *judge) tick(now member.Time) {
 			} else {
 				left--
 				j.consider(now, e) // may take e out of j.suspects
+				j.waitForClock(now, e)
 			}
 		}
 		if i < len(j.suspects) && j.suspects[i] == e {
 			i++
 		}
+	}
+}
+
+// stoppedLook is the least pause between two looks at a suspicion while the clock of evidence stands still.
+const stoppedLook = 10 * time.Millisecond
+
+// waitForClock keeps a suspicion from being due again and again, since the last moment of its time does not pass.
+func (j *judge) waitForClock(now member.Time, e *entry) {
+	if e.suspicion.open() && j.evidence.connectedTime(now+1) == j.evidence.connectedTime(now) {
+		e.suspicion.next = max(e.suspicion.next, now.Add(stoppedLook))
 	}
 }
 
