@@ -107,6 +107,8 @@ func (m *Machine) deliverEvents(now Time) {
 			m.messages.CheckNumbers(now, e.ID)
 			m.space.Observe(e.ID, e.Elapsed)
 			m.clocks.Read(now, e.ID, e.Elapsed)
+		case effect.ProbeFailed:
+			m.swim.OnProbeFailed(now, e.ID)
 		case effect.MemberForgotten:
 			m.messages.Forget(now, e.ID)
 			m.admission.Forget(e.ID)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -43,6 +44,15 @@ const forgetPause = 10 * time.Millisecond
 // SetSeeds replaces the addresses at which the cluster may be found. The slice
 // is kept.
 func (m *Machine) SetSeeds(seeds []netip.AddrPort) { m.heal.seeds = seeds }
+
+// OnProbeFailed contacts whoever is at the address of a silent seed. If all seeds have restarted without their
+// data, they form a cluster of their own, and give wrong answers until a member finds them.
+func (m *Machine) OnProbeFailed(now member.Time, id member.NodeID) {
+	addr, state, _ := m.Reach(id)
+	if state == member.Alive && slices.Contains(m.heal.seeds, addr) && m.cfg.Congestion.State(now) == congestion.Open {
+		m.heal.contactSeed(addr, effect.Datagram)
+	}
+}
 
 // tick contacts a random dead member, one that no longer counts, and a seed, with probability healers/live.
 // It forgets members that have been gone for too long. The three are chosen separately.

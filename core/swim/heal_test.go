@@ -331,3 +331,13 @@ func TestAReplacedMemberIsForgottenNoLaterThanItsSuccessor(t *testing.T) {
 		t.Errorf("listed: %v and %v", r.entry(1), r.entry(7))
 	}
 }
+
+func TestTheAddressOfASilentSeedIsTriedForAnyNode(t *testing.T) {
+	r := newRig(t, 3)
+	r.SetSeeds([]netip.AddrPort{newPerson(1).addr})
+	r.OnProbeFailed(r.now, newPerson(2).id)
+	r.OnProbeFailed(r.now, newPerson(1).id)
+	if s := r.out.Sends; len(s) != 1 || s[0].Addr != newPerson(1).addr || !s[0].To.IsZero() {
+		t.Errorf("said %q", r.said())
+	}
+}
