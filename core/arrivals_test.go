@@ -132,3 +132,20 @@ func TestANodeAdvertisesItselfToAClusterThatItJoinsAfterItsFirstSync(t *testing.
 		}
 	}
 }
+
+func TestAnUnconfirmedGoodbyeTakesAStreamOnce(t *testing.T) {
+	m, now := withMembers(t, 1)
+	m.Step(now, &Leave{})
+	frames := 0
+	for range 50 {
+		now = now.Add(100 * time.Millisecond)
+		for _, p := range m.Step(now, Tick{}).Packets {
+			if _, found := find(p.Payload, wire.TypeLeave); found && p.Lane == Stream {
+				frames++
+			}
+		}
+	}
+	if frames != 1 {
+		t.Errorf("it takes %d streams", frames)
+	}
+}

@@ -13,6 +13,9 @@ import (
 // them passes the goodbye on.
 const leaveFanout = 8
 
+// streamTry is the attempt that takes a stream, since UDP may be blocked and a leaving node tests no paths.
+const streamTry = 3
+
 // leaving says goodbye to the others.
 type leaving struct {
 	cfg    *Config
@@ -23,6 +26,7 @@ type leaving struct {
 	active bool
 	seq    wire.Seq // of the goodbye
 	next   member.Time
+	tries  int
 	asked  []*entry // not yet confirmed
 	acked  int      // members that have confirmed it, or are gone themselves
 
@@ -49,8 +53,13 @@ func (l *leaving) tick(now member.Time) {
 		return
 	}
 	l.next = now.Add(l.cfg.Timing.ProbeTimeout)
+	l.tries++
+	lane := effect.Datagram
+	if l.tries == streamTry {
+		lane = effect.Stream
+	}
 	for _, e := range l.asked {
-		l.send.open(e, effect.Datagram)
+		l.send.open(e, lane)
 		l.send.introduce(l.table.self)
 		l.message = wire.Leave{Seq: l.seq, ID: l.table.self.ID()}
 		l.cfg.Out.Add(&l.message)
