@@ -115,11 +115,15 @@ type burst struct {
 	next    effect.Timer // it is stopped while none is left
 	pause   time.Duration
 	contact effect.Contact // the member through which this node joined; others may have joined there, too
+	again   effect.Timer   // see onLackedRecord
+	repeats int
 }
 
 const (
 	burstCount   = 6
-	burstContact = 4                      // how many of them are with the contact
+	burstContact = 4 // how many of them are with the contact
+	burstRepeats = 2 // how many may be added to those
+	repeatMin    = 5 * time.Millisecond
 	burstFirst   = 100 * time.Millisecond // the first pause; it doubles each time, up to 3.2 s
 
 	// contactMax is the number of members up to which the contact is asked again. If a thousand
@@ -221,31 +225,58 @@ func (s *Exchanger) sendDigest(now member.Time, with effect.Peer, insist bool) {
 func (s *Exchanger) StartBurst(now member.Time, contact member.NodeID) {
 	addr, _ := s.swim.Addr(contact)
 	s.burst.contact = effect.Contact{ID: contact, Addr: addr}
+	s.burst.repeats = 0
+	if s.burst.left == burstCount { // there are several contacts; a single one meets all nodes
+		s.burst.repeats = burstRepeats
+	}
 	s.burst.left, s.burst.pause = burstCount, burstFirst
 	s.burst.next.Start(now, burstFirst)
+}
+
+// onLackedRecord repeats an exchange of the burst after a round trip. If all have restarted together, a contact
+// has met only some of them, and has just heard of more from its own contact.
+func (s *Exchanger) onLackedRecord(now member.Time, peer member.NodeID) {
+	b := &s.burst
+	isContact := peer == b.contact.ID && b.left > burstCount-burstContact
+	if isContact && b.repeats > 0 && b.again.Stopped() {
+		b.repeats--
+		b.again.Start(now, max(now.Sub(s.last), repeatMin))
+	}
 }
 
 // Tick makes the next exchange of a burst, and looks after outgoing transfers.
 func (s *Exchanger) Tick(now member.Time) {
 	s.reply.tick(now)
+	if s.burst.again.Due(now) {
+		s.burst.again.Stop()
+		if s.mayAskAgain(s.burst.contact) && !s.burst.next.Due(now) {
+			s.askContact(now)
+		}
+	}
 	if !s.burst.next.Due(now) {
 		return
 	}
+	s.burst.again.Stop()
 	s.burst.left--
 	s.burst.pause *= 2
 	s.burst.next.Start(now, s.stretch(s.burst.pause))
 	if s.burst.left == 0 {
 		s.burst.next.Stop()
 	}
-	if c := s.burst.contact; s.burst.left >= burstCount-burstContact && s.mayAskAgain(c) {
-		if contact := (effect.Peer{ID: c.ID, Addr: c.Addr, Lane: effect.Stream}); !s.PutOff(now) && !s.node.AwaitsMembers() {
-			s.sendDigest(now, contact, false)
-			s.node.AskSignatures(contact)
-		}
+	if s.burst.left >= burstCount-burstContact && s.mayAskAgain(s.burst.contact) {
+		s.askContact(now)
 		return
 	}
 	if c, ok := s.swim.Anybody(); ok {
 		s.Start(now, effect.Peer{ID: c.ID, Addr: c.Addr})
+	}
+}
+
+func (s *Exchanger) askContact(now member.Time) {
+	if !s.PutOff(now) && !s.node.AwaitsMembers() {
+		contact := effect.Peer{ID: s.burst.contact.ID, Addr: s.burst.contact.Addr, Lane: effect.Stream}
+		s.sendDigest(now, contact, false)
+		s.node.AskSignatures(contact)
 	}
 }
 
@@ -256,5 +287,5 @@ func (s *Exchanger) mayAskAgain(c effect.Contact) bool {
 
 // Deadline returns when Tick has something to do.
 func (s *Exchanger) Deadline() member.Time {
-	return min(s.burst.next.Deadline(), s.reply.flow.Deadline())
+	return min(s.burst.next.Deadline(), s.burst.again.Deadline(), s.reply.flow.Deadline())
 }

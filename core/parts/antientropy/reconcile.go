@@ -153,6 +153,9 @@ func (s *Exchanger) answerStamp(now member.Time, peer member.NodeID, theirs *wir
 		w.Metadata = true
 		w.Generation, w.From = s.metadata.Wanted(theirs.ID)
 	}
+	if w.Record {
+		s.onLackedRecord(now, peer)
+	}
 	if w.Record || w.Metadata {
 		s.reply.Next()
 		s.out.Add(w)
