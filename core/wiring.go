@@ -153,7 +153,7 @@ func (m *Machine) broadcastMetadata(now Time, f *wire.MetaWrite) bool {
 	if m.swim.Len() == 1 && len(m.joiner.Contacts()) == 0 {
 		return true
 	}
-	m.contact.OnWrite()
+	m.contact.OnMetadata()
 	return m.writes.AddMetadata(now, f)
 }
 
@@ -225,7 +225,6 @@ func (n forMetaSync) OnRefused(owner member.NodeID) { n.m.fetch.Forgo(owner) }
 type forWrites struct{ m *Machine }
 
 func (n forWrites) OnWrite(now Time, seq uint64, bytes int) {
-	n.m.contact.OnWrite()
 	n.m.confirm.OnWrite(now, seq, bytes)
 }
 

@@ -8,17 +8,15 @@ import "github.com/hearsay-gossip/hearsay/member"
 
 // advertising is what decides about that broadcast.
 type advertising struct {
-	written bool // this node has made writes that its joins did not carry
-	joined  bool // it has joined somebody; those that join it sync from it
+	written bool // this node has written metadata that its joins did not carry
 	members int  // how many were live at the last decision; 0 if one is due
 }
 
-// OnWrite notes a write of this node, whose broadcast reaches only the members that it knows so far.
-func (c *Contact) OnWrite() { c.advertising.written = true }
+// OnMetadata notes a write of this node's metadata, whose broadcast reaches only the members that it knows so far.
+func (c *Contact) OnMetadata() { c.advertising.written = true }
 
 // onJoined makes another decision due if a join of this node has shown that the last one left out most members.
 func (a *advertising) onJoined(live int) {
-	a.joined = true
 	if live > 2*a.members {
 		a.members = 0
 	}
@@ -33,7 +31,7 @@ func (c *Contact) MustAdvertise() bool {
 	older, recent := c.countByAge()
 	a.members = 1 + older + recent
 	isCrowd := recent >= max(RushMin, older/4)
-	wasAnnounced := (!a.written || !a.joined) && c.fitsDatagram(c.swim.IDOf(0))
+	wasAnnounced := !a.written && c.fitsDatagram(c.swim.IDOf(0))
 	return !isCrowd && (older > 0 || !wasAnnounced)
 }
 
