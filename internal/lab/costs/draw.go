@@ -39,6 +39,8 @@ func (s *session) draw(seedText, countText, release string) error {
 	for k, e := range s.table.best {
 		if kept.traded(k) || s.table.savedByBacklog(k) {
 			s.table.best[k] = entry{tradedFactor * e.median, tradedFactor * e.high, e.source}
+		} else if countsFewProbes(k) {
+			s.table.best[k] = entry{e.median, e.high * (wanProbes + 1) / wanProbes, e.source}
 		}
 	}
 	worse, err := s.judge(release)
@@ -47,6 +49,15 @@ func (s *session) draw(seedText, countText, release string) error {
 	}
 	fmt.Printf("%d of %d drawn cells are worse than on %s\n", len(worse), count, release)
 	return tolerate(worse, len(s.cells))
+}
+
+// wanProbes is how many probes of the profile wan fit into the time of the load. The end of the start decides whether there is one more.
+const wanProbes = 13
+
+// countsFewProbes reports whether a figure consists of little more than those.
+func countsFewProbes(k key) bool {
+	c, err := cell.Parse(k.cell)
+	return err == nil && c.Load == "idle" && c.Profile == "wan" && (k.figure == "datagrams" || k.figure == "kB")
 }
 
 // withStart adds to some costs of the load those of the start. The first handshake with a peer, its certificate, and
