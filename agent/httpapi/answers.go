@@ -18,8 +18,8 @@ import (
 // made. So the cache notes each of those decisions. A reader shares an answer if it has the same query, the data is
 // new enough, and its own token decides each of them in the same way. It would have made the same bytes.
 //
-// A short answer is encoded at once. A long one is streamed: each part is encoded when a reader comes to it, and is kept
-// only if there is a second reader. So one export makes no copy of the store.
+// A short answer is encoded at once, and so is one that several readers wait for. Otherwise a long one is streamed: each part is
+// encoded when a reader comes to it, and is kept only if there is a second reader. So one export makes no copy of the store.
 
 // The three sizes shrink under a memory limit; see [memory.CacheSize].
 const (
@@ -177,9 +177,11 @@ func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(
 	}
 	witness := d.caller.noting(&e.decisions)
 	res, err := d.read(witness)
+	long := min(idleOtherBytes, e.idle.limit)
 	if err == nil {
 		e.body, e.texts, err = encoded.New(res.parts, encoded.Options{
-			Pretty: d.pretty, Gzip: d.gzip, Bytes: res.bytes, StreamAbove: min(idleOtherBytes, e.idle.limit), Turn: c.turn,
+			Pretty: d.pretty, Gzip: d.gzip, Bytes: res.bytes, StreamAbove: long, Turn: c.turn,
+			IsKept: func(size int) bool { return c.isAwaited(v) && size <= c.limit/2 },
 		})
 	}
 	if err != nil {
@@ -187,7 +189,7 @@ func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(
 	}
 	res.parts = nil // they would keep their snapshot alive
 	e.result = res
-	if e.body.IsStreamed() {
+	if e.body.PlainSize() > long {
 		e.idle = &c.idleOther
 	}
 	if witness != nil {
@@ -206,6 +208,13 @@ func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(
 		c.trim()
 	})
 	return e, nil
+}
+
+// isAwaited reports whether other readers wait for the answer that is being made.
+func (c *answers) isAwaited(v *variants) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return v.makers > 1
 }
 
 func (c *answers) locked(f func()) {

@@ -386,3 +386,20 @@ func TestAShortAnswerWaitsForNoTurn(t *testing.T) {
 		}
 	})
 }
+
+func TestALongAnswerIsStreamedUnlessOthersWaitForIt(t *testing.T) {
+	for others := range 2 {
+		c, d := newAnswers(), (&catalogOf{names: []string{"db", "web"}}).read(readerOf(t, "db", "web"))
+		c.idleCatalog.limit, c.idleOther.limit = 1, 1
+		d.read = func(*caller) (result, error) {
+			c.locked(func() { c.byQuery[d.query].makers += others })
+			part := func() any { return []int{1} }
+			return result{parts: []func() any{part, part}}, nil
+		}
+		e, err := c.get(d)
+		check(t, err)
+		if streamed, got := e.body.IsStreamed(), bodyOf(c, e); streamed != (others == 0) || strings.TrimSpace(got) != "[1,1]" {
+			t.Errorf("%d others wait: %q is streamed: %v", others, got, streamed)
+		}
+	}
+}

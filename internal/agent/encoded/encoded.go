@@ -45,6 +45,13 @@ type Options struct {
 	Bytes       int                  // about how long the body is; 0 if the parts are of similar size
 	StreamAbove int                  // the size before compression above which it is streamed; 0: never
 	Turn        *turnstile.Turnstile // is passed between two parts; may be nil
+	// IsKept, if set, reports whether all parts of a longer body would be kept anyway. Then it is not streamed, since
+	// chunks cost each reader half as much CPU time again.
+	IsKept func(size int) bool
+}
+
+func (o *Options) streams(size int) bool {
+	return o.StreamAbove > 0 && size > o.StreamAbove && (o.IsKept == nil || !o.IsKept(size))
 }
 
 // Body is a body as it goes to readers. Calls of Part must not overlap; the other methods only read.
@@ -63,11 +70,11 @@ func New(parts Parts, opts Options) (_ *Body, texts [][]byte, _ error) {
 	texts = make([][]byte, len(parts))
 	for i := range texts {
 		if i > 0 {
-			if total := b.estimate(i); opts.StreamAbove > 0 && total > opts.StreamAbove {
+			opts.Turn.Pass()
+			if total := b.estimate(i); opts.streams(total) {
 				b.size, b.plain = -1, total
 				break
 			}
-			opts.Turn.Pass()
 		}
 		text, err := b.plainPart(i)
 		if err != nil {
