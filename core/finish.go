@@ -26,7 +26,7 @@ func (m *Machine) finish(now Time) {
 		m.messages.SetEpoch(now, epoch)
 		m.writes.SetEpoch(now, epoch)
 	}
-	if m.loader.HasSynced() && m.contact.MustAdvertise() {
+	if m.loader.HasSynced() && m.contact.MustAdvertise() && !m.swim.IsGone(m.cfg.ID) {
 		m.writes.Advertise(now)
 	}
 	m.sync.NoteRoot(now)

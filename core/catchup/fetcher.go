@@ -147,5 +147,6 @@ func (f *fetcher) deadlines() []member.Time {
 	return []member.Time{
 		f.asked.Add(f.pause), f.moved.Add(f.pause), f.asked.Add(Patience), f.moved.Add(Patience),
 		f.overdue(), f.asked.Add(f.soon), f.began.Add(trialTime), f.moved.Add(retryMax), max(f.moved, f.advanced).Add(Patience),
+		max(f.began, f.advanced).Add(retryMin), f.began.Add(Patience),
 	}
 }

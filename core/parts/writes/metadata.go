@@ -156,7 +156,7 @@ func (w *Broadcaster) takeState(now member.Time, e *effect.Event, body []byte) e
 func (w *Broadcaster) takeAdvert(now member.Time, e *effect.Event, body []byte) error {
 	var a wire.Advert
 	err := a.Decode(body)
-	if err == nil {
+	if err == nil && a.Owner == e.ID {
 		w.node.OnAdvert(now, w.peer(e.ID), &a)
 	}
 	return err
