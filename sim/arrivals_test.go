@@ -74,7 +74,7 @@ func TestAllHaveTheMetadataOfARestartedNodeSoonAfterItIsReady(t *testing.T) {
 				i, size, duringJoin := round%nodes, []int{10, 2000, 20_000}[round%3], round%2 == 1
 				put := &core.Put{Key: "services", Value: make([]byte, size+round)}
 				c.Kill(i)
-				c.nodes[i].epoch = member.Epoch((time.Hour + time.Duration(c.Now())) / member.EpochResolution) // as a real node takes it
+				c.nodes[i].epoch = member.Epoch((time.Hour + c.Now()) / member.EpochResolution) // as a real node takes it
 				c.Start(i)
 				if !duringJoin {
 					c.Step(i, put)
