@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20270101203843-67cb10d9fcae
+	github.com/hearsay-gossip/hearsay v0.0.0-20270102001311-cbf4ceaaaa82
 	google.golang.org/grpc v1.63.2
 )
 
