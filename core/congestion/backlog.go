@@ -60,7 +60,9 @@ func (c *Control) streamDelay(now member.Time) time.Duration {
 func (c *Control) OnStreamWait(now member.Time, id member.NodeID, waited time.Duration) {
 	b := &c.backlog
 	queued := c.queue.delayed.Running(now) || (c.queue.former != 0 && c.queue.recovery.Running(now)) || c.shortQueueStands(now)
-	lately := c.wasBacklogged(now) && now.Sub(b.proven) < c.periods(silentPeriods)
+	// On an idle link the acks were probably lost, and the verdict would withhold the copies that bring new ones.
+	isIdle := c.Unqueued(now) && now.Sub(max(b.moved, b.proven)) >= c.periods(2*unansweredPeriods)
+	lately := c.wasBacklogged(now) && now.Sub(b.proven) < c.periods(silentPeriods) && !isIdle
 	retransmits := !c.queue.late.all && c.streamsKeepUp(now) // this stream waits for a timeout of its own
 	counts := (queued || lately) && !retransmits
 	if !counts || !c.streamIsLate(now, id, waited) || !c.allStreamsLate(id) {
