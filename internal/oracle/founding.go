@@ -23,6 +23,12 @@ func (o *Oracle) Meets(node, other int) {
 	}
 }
 
+// MeetsEmpty is Meets for an agent that has no facts. A sync from it leaves no part behind, so its cluster may start anew (ADR 32).
+func (o *Oracle) MeetsEmpty(node, other int) {
+	r := o.nodes[node].run
+	r.met = append(r.met, other)
+}
+
 // Bootstrapped says that an operator has let an agent go on with what it has.
 func (o *Oracle) Bootstrapped(node int) {
 	r := o.nodes[node].run

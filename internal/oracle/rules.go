@@ -58,7 +58,7 @@ var Rules = [...]struct {
 	SaysHalfLost:  {6, "so are the survivors if half of the hosts fall silent"},
 	StaysCurrent:  {6, "a healthy majority is current, beside at most one slow member"},
 	NoGuess:       {7, "an agent that answers has what all others had"},
-	Founding:      {7, "a new agent founds a cluster only if it has met none, and no seed is silent"},
+	Founding:      {7, "a new agent founds a cluster only if it has met none with facts, and no seed is silent"},
 	KeepsData:     {7, "a member keeps its data over a restart"},
 	Answers:       {8, "healthy members answer, beside at most one slow member"},
 	Offers:        {8, "usable instances are offered, and no others"},

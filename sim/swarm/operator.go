@@ -9,13 +9,19 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // noteMeetings tells the oracle of the members that an agent has begun to list as alive.
 func (d *discovery) noteMeetings(slot int, out *core.Output) {
 	for i := range out.Events {
 		if e := &out.Events[i]; e.Kind == effect.MemberJoined && e.Claim.State == member.Alive {
-			d.oracle.Meets(slot, d.roster.indexOf(e.ID))
+			other := d.roster.indexOf(e.ID)
+			if m := d.c.Machine(other); m != nil && m.SharedRoots() == (wire.Roots{}) {
+				d.oracle.MeetsEmpty(slot, other)
+			} else {
+				d.oracle.Meets(slot, other)
+			}
 		}
 	}
 }
