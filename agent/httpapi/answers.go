@@ -29,7 +29,7 @@ const (
 	// idleCatalogBytes bounds the answers about the catalog that nobody is reading. Clients repeat such lookups, and
 	// those of 10,000 services with one instance each take 10 MB.
 	idleCatalogBytes = 16 << 20
-	// idleOtherBytes does so for keys, and for streamed answers. They stay for watchers that wake a little later
+	// idleOtherBytes does so for keys, and for long answers. They stay for watchers that wake a little later
 	// than the first. More room would only let a client that reads each key once make a copy of the store.
 	idleOtherBytes = 4 << 20
 	// idleWeightMin is the least that an answer counts there, which bounds their number.
@@ -80,6 +80,7 @@ type answers struct {
 	queue   list.List // of keptPart, oldest first
 	bytes   int       // of queue
 	timer   *time.Timer
+	ahead   *variants // see encodesAhead
 
 	idleCatalog, idleOther idleAnswers
 }
@@ -156,6 +157,9 @@ func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(
 	defer func() { <-v.making }()
 	defer c.locked(func() {
 		v.makers--
+		if c.ahead == v {
+			c.ahead = nil
+		}
 		c.tidy(v)
 	})
 	var own *cached
@@ -181,7 +185,7 @@ func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(
 	if err == nil {
 		e.body, e.texts, err = encoded.New(res.parts, encoded.Options{
 			Pretty: d.pretty, Gzip: d.gzip, Bytes: res.bytes, StreamAbove: long, Turn: c.turn,
-			IsKept: func(size int) bool { return c.isAwaited(v) && size <= c.limit/2 },
+			IsKept: func(size int) bool { return size <= c.limit/2 && !c.isShort() && c.encodesAhead(v) },
 		})
 	}
 	if err != nil {
@@ -210,11 +214,15 @@ func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(
 	return e, nil
 }
 
-// isAwaited reports whether other readers wait for the answer that is being made.
-func (c *answers) isAwaited(v *variants) bool {
+// encodesAhead reports whether a long answer is encoded at once, since other readers wait for it. Its texts count only
+// when all are made, so one query at a time gets that.
+func (c *answers) encodesAhead(v *variants) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return v.makers > 1
+	if c.ahead == nil && v.makers > 1 {
+		c.ahead = v
+	}
+	return c.ahead == v
 }
 
 func (c *answers) locked(f func()) {
