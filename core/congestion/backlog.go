@@ -22,7 +22,7 @@ type backlog struct {
 	passed member.Time  // when the last ping was sent that a stream has answered promptly
 }
 
-// silentPeriods is for how long streams that give no answer at all prolong a backlog. After that they may be broken.
+// silentPeriods is for how long streams that give no answer at all prolong a backlog at most. After that they may be broken.
 const silentPeriods = 120
 
 // OnStreamDelay notes how long a ping has taken behind the frames of a stream.

@@ -12,6 +12,7 @@ const patience = 30 * time.Second
 type past struct {
 	answered bool // it has answered in some run
 	met      bool // it has listed as alive an agent that had long been answering
+	metEmpty bool // the same, but that agent had no facts
 }
 
 // Meets says that an agent has begun to list another as alive.
@@ -25,8 +26,17 @@ func (o *Oracle) Meets(node, other int) {
 
 // MeetsEmpty is Meets for an agent that has no facts. A sync from it leaves no part behind, so its cluster may start anew (ADR 32).
 func (o *Oracle) MeetsEmpty(node, other int) {
-	r := o.nodes[node].run
-	r.met = append(r.met, other)
+	p := &o.nodes[node].run.past
+	before := p.met
+	o.Meets(node, other)
+	p.met, p.metEmpty = before, p.metEmpty || p.met
+}
+
+// HasFacts says that an agent holds or expects facts. They may come from an agent that was empty when the two met.
+func (o *Oracle) HasFacts(node int) {
+	if r := o.nodes[node].run; r != nil && r.past.metEmpty {
+		r.past.met = true
+	}
 }
 
 // Bootstrapped says that an operator has let an agent go on with what it has.

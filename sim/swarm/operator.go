@@ -24,6 +24,9 @@ func (d *discovery) noteMeetings(slot int, out *core.Output) {
 			}
 		}
 	}
+	if m := d.c.Machine(slot); m != nil && (m.SharedRoots() != (wire.Roots{}) || m.Loading().Saved.State == catchup.Syncing) {
+		d.oracle.HasFacts(slot)
+	}
 }
 
 // operate is the operator of the cluster. If an agent has waited for data that no host will bring, the operator lets
