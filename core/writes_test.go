@@ -36,3 +36,17 @@ func TestALargeWriteLeavesNoMemoryBehind(t *testing.T) {
 	}
 	runtime.KeepAlive(m)
 }
+
+// The second write begins a backlog behind a batch that is already overdue.
+func TestOneTickDoesAllThatIsDueForANewBacklog(t *testing.T) {
+	m := crowd(t)
+	now := m.swimDeadline
+	for _, size := range []int{512 << 10, 2000} {
+		m.Step(now, &Write{Change: facts.Change{Key: "k", Value: strings.Repeat("v", size)}})
+		m.Step(now, Tick{})
+		if m.Deadline() <= now {
+			t.Fatalf("after a write of %d bytes and a tick at %v, the deadline is %v", size, now, m.Deadline())
+		}
+		now = now.Add(time.Second)
+	}
+}

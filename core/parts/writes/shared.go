@@ -137,12 +137,19 @@ func (w *Broadcaster) publishShared(now member.Time) {
 		s.review.Stop()
 		s.bypass = bypass{}
 		s.window.headroom.tested = false
-	case !w.Backlogged():
-		if s.blocked || s.late {
-			s.stall, s.reviewed = stall{progress: now}, 0
-			s.bypass = bypass{began: now, lastWrite: now, inBurst: true}
-			s.review.Start(now, reviewEvery)
-		}
+	case !w.Backlogged() && (s.blocked || s.late):
+		s.stall, s.reviewed = stall{progress: now}, 0
+		s.bypass = bypass{began: now, lastWrite: now, inBurst: true}
+		s.review.Start(now, reviewEvery)
+	}
+	for more := true; more && w.Backlogged(); {
+		more = w.tendBacklog(now)
+	}
+}
+
+// tendBacklog does the first thing that is due for a backlog, and reports whether there was one.
+func (w *Broadcaster) tendBacklog(now member.Time) bool {
+	switch s := &w.shared; {
 	case s.stall.isProven(now):
 		s.window.flights = nil
 		w.handOver(now)
@@ -155,7 +162,10 @@ func (w *Broadcaster) publishShared(now member.Time) {
 		s.window.headroom.onSent(now, w.publishProbe(now, 0))
 	case s.bypass.isDue():
 		w.publishAhead(now)
+	default:
+		return false
 	}
+	return true
 }
 
 // publishProbe publishes a batch without writes, and returns its number; 0 if there is no room.
