@@ -40,6 +40,44 @@ func TestSmallMessagesPassAFloodOfLargeOnes(t *testing.T) {
 	}
 }
 
+// All later writes wait for a lost one, and only a question confirms them afterwards.
+func TestSmallWritesPassAFloodOfLargeMessages(t *testing.T) {
+	t.Parallel()
+	const nodes, seeds, writes = 4, 6, 40
+	confirmed, missing := 0, 0
+	for seed := range uint64(seeds) {
+		lab := sim.New(t, sim.Options{Nodes: nodes, Seed: seed + 1})
+		lab.Advance(20 * time.Second)
+		lab.ShareLink(sim.Span(0, nodes), sim.Link{Bandwidth: 32_000, Queue: 400 * time.Millisecond})
+		lab.SetNetwork(sim.Network{Latency: 5 * time.Millisecond, Loss: 0.2})
+		for i := range writes {
+			key := fmt.Sprint(i)
+			must(t, done(lab.Node(1).Facts("").Put(t.Context(), key, "x")))
+			lab.Node(1).OnConfirmed(func(lacking []sim.Member) {
+				if len(lacking) == 0 {
+					confirmed++
+				}
+			})
+			for n := range nodes {
+				lab.After(0, func() {
+					_ = lab.Node(n).Publish(t.Context(), sim.Message{Topic: "large", Payload: make([]byte, 60_000)}) // a flood may be refused
+				})
+				lab.After(15*time.Second, func() {
+					if _, found := lab.Node(n).Facts("").Get(key); !found {
+						missing++
+					}
+				})
+			}
+			lab.Advance(time.Second)
+		}
+		lab.Advance(15 * time.Second)
+	}
+	t.Logf("%d of %d writes were confirmed", confirmed, seeds*writes)
+	if 3*confirmed < 2*seeds*writes || missing > 0 {
+		t.Errorf("%d of %d writes were confirmed, and %d copies were missing after 15 s", confirmed, seeds*writes, missing)
+	}
+}
+
 // After a loss, a member holds the next writes back, so their receipts do not count it. Only a question shows that it has them.
 func TestWritesAreConfirmedBehindAForeignQueueThatLosesAFew(t *testing.T) {
 	t.Parallel()

@@ -79,6 +79,9 @@ func (tr *tree) acked(now member.Time, l *link, which wire.Lane, p *piece, kind 
 	tr.links.measure(now, l, which, p)
 	tr.receipts.releasePublisher(p)
 	if p.kind == relayPiece {
+		if tr.cfg.Batched && which == wire.LaneSmall {
+			tr.cfg.Congestion.OnWriteAcked(now)
+		}
 		if tr.isOwn(p.broadcast) {
 			tr.onOwnAck(now, l, p, kind)
 		}

@@ -188,8 +188,14 @@ func (ls *links) patience(l *link, which wire.Lane, p *piece) time.Duration {
 // A pull would not bring it soon, since that asks for the oldest missing messages, which are the large ones. Nor would
 // a backoff help, since TCP takes all room that datagrams leave.
 func (ls *links) isLostBesideChunks(l *link, which wire.Lane, p *piece) bool {
-	isSmall := which == wire.LaneSmall && p.kind == relayPiece && !ls.cfg.Batched
-	return isSmall && l.lanes[which].latest > p.first && l.lanes[wire.LaneBulk].chunks() > 0
+	isSmall := which == wire.LaneSmall && p.kind == relayPiece
+	if !isSmall || l.lanes[which].latest <= p.first {
+		return false
+	}
+	if ls.cfg.Batched { // the chunks may be those of any machine, and anti-entropy would wait behind them
+		return ls.cfg.Congestion.Backlogged(ls.now)
+	}
+	return l.lanes[wire.LaneBulk].chunks() > 0
 }
 
 // reportWait returns how long the report of a delegate may take after its ack. The delegate may

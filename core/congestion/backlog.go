@@ -43,7 +43,7 @@ const quickTrips = 2
 
 // streamsKeepUp reports whether nothing shows that chunks wait for the link, and one has lately not done so.
 func (c *Control) streamsKeepUp(now member.Time) bool {
-	return c.backlog.quick.Running(now) && !c.backlogged(now) && !c.deficit.verdict.Running(now)
+	return c.backlog.quick.Running(now) && !c.Backlogged(now) && !c.deficit.verdict.Running(now)
 }
 
 // streamDelay returns the last round trip on a stream if that was long, and all datagrams have to go that way; otherwise 0.
@@ -114,7 +114,7 @@ func (c *Control) allStreamsLate(id member.NodeID) bool {
 
 func (c *Control) prolongBacklog(now member.Time, by time.Duration) {
 	b := &c.backlog
-	if !c.backlogged(now) {
+	if !c.Backlogged(now) {
 		b.since = now
 	}
 	b.until = max(b.until, now.Add(by))
@@ -126,8 +126,8 @@ func (c *Control) wasBacklogged(now member.Time) bool {
 	return c.backlog.proven != 0 && now < c.backlog.until.Add(c.periods(unansweredPeriods))
 }
 
-// backlogged reports whether frames wait on the streams to all peers.
-func (c *Control) backlogged(now member.Time) bool { return now < c.backlog.until }
+// Backlogged reports whether frames wait on the streams to all peers.
+func (c *Control) Backlogged(now member.Time) bool { return now < c.backlog.until }
 
 // OnDetourBacklog notes that the datagrams to most peers have waited on streams for some time. That is a deficit, which the
 // delivery rate would show much later, since the acks wait, too.

@@ -3,6 +3,7 @@ package congestion
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -36,15 +37,17 @@ var prices = [...]struct{ cost, leave int64 }{
 
 // budget pays for the work that late or missing answers cause. It has a fixed income, and earns with each
 // answer, but after a deficit only with prompt ones. So loss is repaired at once, while a full queue stops the earnings.
+// [Control.OnWriteAcked] is the exception.
 type budget struct {
 	saved bucket
 	// thrift takes the place of saved while a queue stands. It holds too little for a question or a handshake.
 	thrift         bucket
-	unproven       int64       // spent since an answer last earned something
-	earned         member.Time // when that was
-	sizedUntil     member.Time // see SpendCopy
-	dry            member.Time // when a resend was last refused; 0 if none was
-	carried        int         // bytes of this node's broadcasts that have arrived, and have paid for no question yet
+	unproven       int64        // spent since an answer last earned something
+	earned         member.Time  // when that was
+	sizedUntil     member.Time  // see SpendCopy
+	dry            member.Time  // when a resend was last refused; 0 if none was
+	carried        int          // bytes of this node's broadcasts that have arrived, and have paid for no question yet
+	questionRest   effect.Timer // see isTurnToAsk
 	spent, refused uint64
 }
 
@@ -78,6 +81,11 @@ const (
 	questionTimes = 4
 	// questionBytes is how many bytes of broadcasts pay for a question. A question takes some 400 bytes for each member, so it adds an eighth.
 	questionBytes = 3000
+	// While a queue stands, a node may ask questionPace members in a period, which takes 6 kbit/s on a LAN. With more than
+	// questionPeersMax, its turn would come after a write has stopped waiting. Behind questionTripMax, the answers would expire.
+	questionPace     = 2
+	questionPeersMax = 20
+	questionTripMax  = 5 * time.Second
 	// smallPacket is the bytes that a token pays for on a stream.
 	smallPacket = 250
 
@@ -142,6 +150,14 @@ func (c *Control) Repaired(now member.Time) {
 	}
 }
 
+// OnWriteAcked notes the ack of a small batch of writes, or of a question about them. During a backlog it earns one more resend,
+// even after a deficit: anti-entropy would wait on the streams, and all later writes for the lost one.
+func (c *Control) OnWriteAcked(now member.Time) {
+	if c.Backlogged(now) {
+		c.earn(now)
+	}
+}
+
 // Carried notes that a broadcast of this node has reached most members. However long the queue is, enough of
 // them pay for one question, without which a writer might not learn that its writes have arrived.
 func (c *Control) Carried(bytes int) { c.budget.carried = min(c.budget.carried+bytes, questionBytes) }
@@ -159,11 +175,25 @@ func (c *Control) Spend(now member.Time, w Work) bool {
 		b.carried, b.spent = 0, b.spent+uint64(cost)
 		return true
 	}
+	if w == Question && c.isTurnToAsk(now) {
+		b.questionRest.Start(now, c.periods(c.cfg.Peers())/questionPace)
+		b.spent += uint64(cost)
+		return true
+	}
 	onlyLate := c.queue.late.all && c.onlyDelays(now) // behind a long queue the delivery rate decides
 	if w == Question && c.overflows(now) && !onlyLate {
 		cost *= questionTimes
 	}
 	return c.spend(now, w, cost)
+}
+
+// isTurnToAsk reports whether the fixed pace allows a question although a queue stands. After one lost write, only
+// a question confirms that one and all later ones, and a few small writes earn none.
+func (c *Control) isTurnToAsk(now member.Time) bool {
+	state := c.State(now)
+	isQueued := state >= Delayed && state != Starved
+	isInTime := c.cfg.Peers() <= questionPeersMax && max(c.overall.Mean, c.streamDelay(now)) < questionTripMax
+	return isQueued && isInTime && !c.budget.questionRest.Running(now)
 }
 
 // SpendCopy is Spend for one more copy of a chunk of some size, on a stream or in a tunnel. These have windows of their own, so it is

@@ -17,7 +17,7 @@ const (
 	// Recovery follows the later states. Late probes open no connections, and cleanup waits. The peers were probably held
 	// up, too, and if all caught up at once, the queue would be back.
 	Recovery
-	// Delayed stops optional work: connections, digests, questions, and the judging of paths.
+	// Delayed stops optional work: connections, digests, most questions, and the judging of paths.
 	Delayed
 	// Congested slows messages down, and gives resends the pace of plain gossip.
 	Congested
@@ -37,7 +37,7 @@ func (c *Control) State(now member.Time) State {
 		return Starved
 	case c.IsOverloaded(now):
 		return Overloaded
-	case c.backlogged(now), c.halvings(now) >= congestedHalvings:
+	case c.Backlogged(now), c.halvings(now) >= congestedHalvings:
 		return Congested
 	case c.queue.delayed.Running(now):
 		return Delayed
@@ -58,7 +58,7 @@ func (c *Control) Rest(now member.Time) time.Duration {
 	if c.State(now) < Delayed {
 		return 0
 	}
-	if c.backlogged(now) {
+	if c.Backlogged(now) {
 		return 4 * c.backlog.delay
 	}
 	return 4 * max(c.queue.least, c.cfg.Period)
