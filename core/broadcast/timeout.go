@@ -184,7 +184,7 @@ func (ls *links) patience(l *link, which wire.Lane, p *piece) time.Duration {
 	return d + ls.cfg.Timing.AckDelay
 }
 
-// isLostBesideChunks reports whether a peer has acknowledged later messages than a small one, and has yet to get large ones.
+// isLostBesideChunks reports whether a peer has acknowledged later messages than a small one, while large ones wait.
 // A pull would not bring it soon, since that asks for the oldest missing messages, which are the large ones. Nor would
 // a backoff help, since TCP takes all room that datagrams leave.
 func (ls *links) isLostBesideChunks(l *link, which wire.Lane, p *piece) bool {
@@ -192,7 +192,7 @@ func (ls *links) isLostBesideChunks(l *link, which wire.Lane, p *piece) bool {
 	if !isSmall || l.lanes[which].latest <= p.first {
 		return false
 	}
-	if ls.cfg.Batched { // the chunks may be those of any machine, and anti-entropy would wait behind them
+	if ls.cfg.Batched { // anti-entropy would wait behind the chunks of any machine
 		return ls.cfg.Congestion.Backlogged(ls.now)
 	}
 	return l.lanes[wire.LaneBulk].chunks() > 0
