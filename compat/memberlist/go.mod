@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hearsay-gossip/hearsay v0.0.0-20270102003051-d96794d2c0e7
+	github.com/hearsay-gossip/hearsay v0.0.0-20270102031117-afacb4fb7c72
 )
 
 require (
