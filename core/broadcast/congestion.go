@@ -73,6 +73,13 @@ func (s *common) isBacklogged() bool {
 	return !s.cfg.Batched && s.cfg.Congestion.State(s.now) >= congestion.Congested
 }
 
+// noteChunk notes that a chunk is sent or received. Those of writes have a window that keeps them from filling a link.
+func (s *common) noteChunk(now member.Time) {
+	if !s.cfg.Batched {
+		s.cfg.Congestion.OnLargeMessage(now)
+	}
+}
+
 // mayHold reports whether an overdue chunk may still be in its stream: no later one has arrived, and the stream has not stood still for too long.
 func (l *lane) mayHold(now member.Time, p *piece, patience time.Duration) bool {
 	return l.latest <= p.first && now.Sub(max(l.answered, p.sent)) < patience

@@ -276,6 +276,7 @@ func (m *Machine) onRelay(now member.Time, l *link, r *wire.Relay) {
 	lane, chunk := wire.LaneSmall, small
 	if r.Chunked {
 		lane, chunk = wire.LaneBulk, r.Chunk
+		m.noteChunk(now)
 	}
 	if o.id == m.cfg.ID { // a broadcast of this node came back
 		m.stats.Duplicates++

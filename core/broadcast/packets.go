@@ -168,6 +168,7 @@ func (w *writer) relay(now member.Time, b *broadcast, chunk int) int {
 	if chunk != small {
 		r.Chunked, r.Chunk, r.Size = true, chunk, b.size
 		r.Body = b.chunk(chunk)
+		ls.noteChunk(now)
 	}
 	w.room(relayOverhead + len(r.Body))
 	ls.stats.Relays++

@@ -192,8 +192,8 @@ func (ls *links) isLostBesideChunks(l *link, which wire.Lane, p *piece) bool {
 	if !isSmall || l.lanes[which].latest <= p.first {
 		return false
 	}
-	if ls.cfg.Batched { // anti-entropy would wait behind the chunks of any machine
-		return ls.cfg.Congestion.Backlogged(ls.now)
+	if ls.cfg.Batched { // anti-entropy would wait behind them
+		return ls.cfg.Congestion.BehindLargeMessages(ls.now)
 	}
 	return l.lanes[wire.LaneBulk].chunks() > 0
 }

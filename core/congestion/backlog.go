@@ -19,6 +19,7 @@ type backlog struct {
 	last   answer       // on any stream
 	moved  member.Time  // when that came, or the ack of a chunk
 	quick  effect.Timer // runs after a chunk has taken no more than quickTrips timeouts of a datagram
+	large  effect.Timer // runs after a chunk of a message was sent or received
 	passed member.Time  // when the last ping was sent that a stream has answered promptly
 }
 
@@ -43,7 +44,7 @@ const quickTrips = 2
 
 // streamsKeepUp reports whether nothing shows that chunks wait for the link, and one has lately not done so.
 func (c *Control) streamsKeepUp(now member.Time) bool {
-	return c.backlog.quick.Running(now) && !c.Backlogged(now) && !c.deficit.verdict.Running(now)
+	return c.backlog.quick.Running(now) && !c.backlogged(now) && !c.deficit.verdict.Running(now)
 }
 
 // streamDelay returns the last round trip on a stream if that was long, and all datagrams have to go that way; otherwise 0.
@@ -114,7 +115,7 @@ func (c *Control) allStreamsLate(id member.NodeID) bool {
 
 func (c *Control) prolongBacklog(now member.Time, by time.Duration) {
 	b := &c.backlog
-	if !c.Backlogged(now) {
+	if !c.backlogged(now) {
 		b.since = now
 	}
 	b.until = max(b.until, now.Add(by))
@@ -126,8 +127,19 @@ func (c *Control) wasBacklogged(now member.Time) bool {
 	return c.backlog.proven != 0 && now < c.backlog.until.Add(c.periods(unansweredPeriods))
 }
 
-// Backlogged reports whether frames wait on the streams to all peers.
-func (c *Control) Backlogged(now member.Time) bool { return now < c.backlog.until }
+// backlogged reports whether frames wait on the streams to all peers.
+func (c *Control) backlogged(now member.Time) bool { return now < c.backlog.until }
+
+// OnLargeMessage notes that a chunk of a message is sent or received. The next one may take many seconds.
+func (c *Control) OnLargeMessage(now member.Time) {
+	c.backlog.large.Start(now, c.periods(recoveryPeriods))
+}
+
+// BehindLargeMessages reports whether these fill the streams. TCP then takes all room that datagrams leave. Streams also
+// have a backlog if datagrams starve them, and more datagrams would make that worse.
+func (c *Control) BehindLargeMessages(now member.Time) bool {
+	return c.backlogged(now) && c.backlog.large.Running(now)
+}
 
 // OnDetourBacklog notes that the datagrams to most peers have waited on streams for some time. That is a deficit, which the
 // delivery rate would show much later, since the acks wait, too.

@@ -47,7 +47,7 @@ type budget struct {
 	sizedUntil     member.Time  // see SpendCopy
 	dry            member.Time  // when a resend was last refused; 0 if none was
 	carried        int          // bytes of this node's broadcasts that have arrived, and have paid for no question yet
-	questionRest   effect.Timer // see isTurnToAsk
+	nextQuestion   effect.Timer // see pacesQuestions; stopped while the budget pays for them
 	spent, refused uint64
 }
 
@@ -81,7 +81,7 @@ const (
 	questionTimes = 4
 	// questionBytes is how many bytes of broadcasts pay for a question. A question takes some 400 bytes for each member, so it adds an eighth.
 	questionBytes = 3000
-	// While a queue stands, a node may ask questionPace members in a period, which takes 6 kbit/s on a LAN. With more than
+	// Behind large messages, a node may ask questionPace members in a period, which takes 6 kbit/s on a LAN. With more than
 	// questionPeersMax, its turn would come after a write has stopped waiting. Behind questionTripMax, the answers would expire.
 	questionPace     = 2
 	questionPeersMax = 20
@@ -150,10 +150,10 @@ func (c *Control) Repaired(now member.Time) {
 	}
 }
 
-// OnWriteAcked notes the ack of a small batch of writes, or of a question about them. During a backlog it earns one more resend,
-// even after a deficit: anti-entropy would wait on the streams, and all later writes for the lost one.
+// OnWriteAcked notes the ack of a small batch of writes, or of a question about them. Behind large messages it earns one more
+// resend, even after a deficit: anti-entropy would wait on the streams, and all later writes for the lost one.
 func (c *Control) OnWriteAcked(now member.Time) {
-	if c.Backlogged(now) {
+	if c.BehindLargeMessages(now) {
 		c.earn(now)
 	}
 }
@@ -170,30 +170,45 @@ func (c *Control) unanswered(now member.Time) bool {
 
 // Spend reports whether extra work may be done now, and pays for it. What is refused is left to a later try, or to anti-entropy.
 func (c *Control) Spend(now member.Time, w Work) bool {
-	b, cost := &c.budget, prices[w].cost
-	if w == Question && b.carried == questionBytes {
+	if w != Question {
+		return c.spend(now, w, prices[w].cost)
+	}
+	b := &c.budget
+	isPaced := c.pacesQuestions(now)
+	pause := c.periods(c.cfg.Peers()) / questionPace
+	if isPaced && b.nextQuestion.Due(now) && b.carried < questionBytes {
+		b.nextQuestion.Start(now, pause)
+		b.spent += uint64(prices[w].cost)
+		return true
+	}
+	paid := c.payQuestion(now)
+	if paid {
+		b.nextQuestion.Stop()
+	} else if isPaced {
+		b.nextQuestion.Hasten(now.Add(pause))
+	}
+	return paid
+}
+
+func (c *Control) payQuestion(now member.Time) bool {
+	b, cost := &c.budget, prices[Question].cost
+	if b.carried == questionBytes {
 		b.carried, b.spent = 0, b.spent+uint64(cost)
 		return true
 	}
-	if w == Question && c.isTurnToAsk(now) {
-		b.questionRest.Start(now, c.periods(c.cfg.Peers())/questionPace)
-		b.spent += uint64(cost)
-		return true
-	}
 	onlyLate := c.queue.late.all && c.onlyDelays(now) // behind a long queue the delivery rate decides
-	if w == Question && c.overflows(now) && !onlyLate {
+	if c.overflows(now) && !onlyLate {
 		cost *= questionTimes
 	}
-	return c.spend(now, w, cost)
+	return c.spend(now, Question, cost)
 }
 
-// isTurnToAsk reports whether the fixed pace allows a question although a queue stands. After one lost write, only
+// pacesQuestions reports whether the questions that the budget refuses go on at a fixed pace. After one lost write, only
 // a question confirms that one and all later ones, and a few small writes earn none.
-func (c *Control) isTurnToAsk(now member.Time) bool {
+func (c *Control) pacesQuestions(now member.Time) bool {
 	state := c.State(now)
-	isQueued := state >= Delayed && state != Starved
-	isInTime := c.cfg.Peers() <= questionPeersMax && max(c.overall.Mean, c.streamDelay(now)) < questionTripMax
-	return isQueued && isInTime && !c.budget.questionRest.Running(now)
+	isQueued := state >= Delayed && state != Starved && c.backlog.large.Running(now)
+	return isQueued && c.cfg.Peers() <= questionPeersMax && max(c.overall.Mean, c.streamDelay(now)) < questionTripMax
 }
 
 // SpendCopy is Spend for one more copy of a chunk of some size, on a stream or in a tunnel. These have windows of their own, so it is

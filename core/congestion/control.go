@@ -176,7 +176,7 @@ func (c *Control) Status(now member.Time) Status {
 	long := c.surge.reported.Running(now) && c.burst.answered.Sub(c.burst.sent) >= c.cfg.Period
 	if fellBack || long || c.pause.unanswered(now) {
 		s.Since, s.Delay = q.since, q.least
-	} else if c.Backlogged(now) {
+	} else if c.backlogged(now) {
 		s.Since, s.Delay = c.backlog.since, c.backlog.delay
 	}
 	return s

@@ -99,6 +99,24 @@ func TestBroadcastsThatHaveArrivedPayForOneQuestion(t *testing.T) {
 	}
 }
 
+func TestRefusedQuestionsGoOnAtAFixedPaceForEachMember(t *testing.T) {
+	for peers, want := range map[int]int{2: 2, 4: 1, 8: 0} {
+		r := newRig()
+		r.cfg.Peers = func() int { return peers }
+		r.probe(3*time.Second, 500*ms)
+		r.onDeficit(r.now, 500*ms)
+		r.OnLargeMessage(r.now)
+		got := 0
+		for range 25 {
+			got += r.drain(Question)
+			r.now = r.now.Add(100 * ms)
+		}
+		if got != want {
+			t.Errorf("%d questions to %d peers in 2.5 s, want %d", got, peers, want)
+		}
+	}
+}
+
 func TestOneSlowPeerIsNoQueue(t *testing.T) {
 	r := newRig()
 	for range 10 {

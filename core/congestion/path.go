@@ -146,7 +146,7 @@ func (c *Control) noteShortest(now member.Time, p *path, took time.Duration) {
 		*r = recent{took, now}
 	}
 	r.shortest, p.shortest = min(r.shortest, took), min(p.shortest, took)
-	if c.Backlogged(now) { // a longer route would not hold up the streams
+	if c.backlogged(now) { // a longer route would not hold up the streams
 		r.since = now
 	}
 	ownQueue := c.limited(now) && c.queue.recovery.Running(now) // a short one runs empty while the window is small

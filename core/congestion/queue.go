@@ -101,7 +101,7 @@ func (c *Control) notePrompt(now member.Time) {
 	q := &c.queue
 	q.prompt, q.late = now, peerSet{}
 	c.pause.unproven = false
-	if !q.recovery.Running(now) && !c.Backlogged(now) {
+	if !q.recovery.Running(now) && !c.backlogged(now) {
 		c.scouts = scouts{}
 	}
 	c.surge.peak = 0

@@ -37,7 +37,7 @@ func (c *Control) State(now member.Time) State {
 		return Starved
 	case c.IsOverloaded(now):
 		return Overloaded
-	case c.Backlogged(now), c.halvings(now) >= congestedHalvings:
+	case c.backlogged(now), c.halvings(now) >= congestedHalvings:
 		return Congested
 	case c.queue.delayed.Running(now):
 		return Delayed
@@ -58,7 +58,7 @@ func (c *Control) Rest(now member.Time) time.Duration {
 	if c.State(now) < Delayed {
 		return 0
 	}
-	if c.Backlogged(now) {
+	if c.backlogged(now) {
 		return 4 * c.backlog.delay
 	}
 	return 4 * max(c.queue.least, c.cfg.Period)
