@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20270102031117-afacb4fb7c72
+	github.com/hearsay-gossip/hearsay v0.0.0-20270102033617-73d85fa23d02
 )
 
 require (
