@@ -77,6 +77,10 @@ func (m *Machine) Tick(now member.Time) {
 	m.window.owed.tick(now)
 	if m.intake.window.shrink() {
 		m.links.shrink()
+		if m.links.dropUnused() {
+			m.zones.plans = nil
+			m.heard.dropSources()
+		}
 	}
 	m.links.freeLarge(now)
 	m.heard.tickPasts(now)
