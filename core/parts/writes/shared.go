@@ -31,6 +31,8 @@ type shared struct {
 
 const (
 	reviewEvery = time.Second
+	// lateGrace is for how long a late batch stays in the window after its first ack, for the copies to the other members.
+	lateGrace = time.Second
 	// obsoleteMin is the least backlog for which it pays to skip replaced values.
 	obsoleteMin = 64 << 10
 )
@@ -87,9 +89,15 @@ func (s *shared) onReceipt(now member.Time, e *effect.Event) {
 }
 
 // onAck takes a member's ack for any broadcast of this node. A batch that comes late is taken, but counts in no receipt.
+// So its ack has to end the flight.
 func (s *shared) onAck(now member.Time, broadcast uint64) {
-	if f := s.window.find(broadcast); f != nil && f.bytes > 0 && f.bytes <= wire.ChunkSize {
-		s.stall.progress = now
+	f := s.window.find(broadcast)
+	if f == nil || f.bytes == 0 || f.bytes > wire.ChunkSize {
+		return
+	}
+	s.stall.progress = now
+	if now.Sub(f.sent) >= writesWindow {
+		f.end.Hasten(now.Add(lateGrace))
 	}
 }
 
@@ -214,11 +222,21 @@ func (s *shared) encode(entries []*facts.Entry, bytes int) []byte {
 	return content
 }
 
+// drains reports whether the backlog has to wait for a test of the round trip. A single batch does not: it fits into an empty
+// window of any size, so the result could not make it quicker.
+func (s *shared) drains(now member.Time) bool {
+	if s.window.isWide(now) || !s.window.trip.drain.Due(now) {
+		return false
+	}
+	batch, _ := s.backlog.next(s.window.batchSize(now))
+	return len(batch) < len(s.backlog.entries) || len(s.window.flights) > 0
+}
+
 // nextBatch returns the writes of the next batch, and whether the window admits them. A probe has none.
 func (w *Broadcaster) nextBatch(now member.Time) (entries []*facts.Entry, bytes int, admitted bool) {
 	backlog, window := &w.shared.backlog, &w.shared.window
 	switch {
-	case w.Backlogged() && !window.isWide(now) && window.trip.drain.Due(now):
+	case w.Backlogged() && w.shared.drains(now):
 		return nil, 0, len(window.flights) == 0
 	case window.headroom.hold.Running(now) && !window.open:
 		return nil, 0, false

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
@@ -40,6 +41,36 @@ func TestDeletionsOfLongKeysFitTheirBroadcast(t *testing.T) {
 		}
 		if size := len(content); size > broadcastMax || bytes < broadcastMax-writeHead-wire.SharedKeyMax {
 			t.Fatalf("after a key of %d bytes the batch has %d bytes, want a little less than %d", first, size, broadcastMax)
+		}
+	}
+}
+
+func TestOnlyABacklogOfSeveralBatchesWaitsForADrain(t *testing.T) {
+	var s shared
+	add := func(_ member.Time, e *facts.Entry) bool {
+		s.backlog.add(e)
+		return true
+	}
+	store := facts.New(0, facts.Config{ID: member.NodeID{1}, Epoch: 1, Out: new(effect.Out), Broadcast: add, PayloadMax: wire.PayloadMax})
+	s.window.trip.doubt(0, 0)
+	for i, want := range []bool{false, true} {
+		if _, err := store.Put(0, facts.Change{Key: "k", Value: strings.Repeat("v", windowFirst+i)}); err != nil {
+			t.Fatal(err)
+		}
+		if got := s.drains(member.Time(drainEvery)); got != want {
+			t.Errorf("with %d values, drains = %v, want %v", i+1, got, want)
+		}
+	}
+}
+
+func TestOnlyALateAckEndsAFlightWithoutAReceipt(t *testing.T) {
+	for took, want := range map[time.Duration]int{time.Second: 1, writesWindow: 0} {
+		s := shared{window: window{wall: func(member.Time) int64 { return 0 }}}
+		s.window.onSent(0, flight{broadcast: 1, bytes: windowFirst})
+		s.onAck(member.Time(took), 1)
+		s.window.tick(member.Time(took + lateGrace))
+		if got := len(s.window.flights); got != want {
+			t.Errorf("after an ack that took %v, %d flights are left, want %d", took, got, want)
 		}
 	}
 }
