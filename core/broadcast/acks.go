@@ -168,7 +168,7 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 		tr.links.setDue(lane, p, until)
 		return
 	}
-	if which == wire.LaneBulk && lane.latest <= p.first && lane.inFlight > int(p.bytes) { // otherwise its ack may be lost
+	if which == wire.LaneBulk && lane.latest <= p.first && (lane.inFlight > int(p.bytes) || p.tries > 1) { // a single ack may be lost
 		tr.cfg.Congestion.OnStreamWait(now, l.peer.ID, now.Sub(p.first))
 	}
 	if which == wire.LaneBulk && lane.fallSilent(p) {

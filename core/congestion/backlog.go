@@ -97,8 +97,14 @@ func (c *Control) streamsStarve(now member.Time, waited time.Duration) bool {
 	return flowing && queued && now.Sub(c.backlog.moved) >= waited && !c.deficit.verdict.Running(now)
 }
 
+// streamIsLate reports whether a stream has taken a period and three round trips. A queue that is building up inflates the deviation
+// of round trips, and would so hide that it starves the streams. Then a round trip gets only the margin of a steady path.
 func (c *Control) streamIsLate(now member.Time, id member.NodeID, took time.Duration) bool {
 	trip := c.overall.Timeout()
+	if c.queue.late.all && c.streamsStarve(now, took) {
+		steady := RoundTrip{Mean: c.overall.Mean}
+		trip = steady.Timeout()
+	}
 	if l := c.lagOf(now, c.paths.Find(id)); l != nil {
 		trip = max(trip, l.delay)
 	}
