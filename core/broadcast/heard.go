@@ -129,13 +129,6 @@ func (h *heard) onEpoch(now member.Time, id member.NodeID, epoch member.Epoch) {
 	}
 }
 
-// dropSources forgets from which peers the last broadcasts came, so that no origin keeps a link in memory.
-func (h *heard) dropSources() {
-	for _, o := range h.origins {
-		o.source = nil
-	}
-}
-
 func without[T comparable](list []T, x T) []T {
 	if i := slices.Index(list, x); i >= 0 {
 		return slices.Delete(list, i, i+1)

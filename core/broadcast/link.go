@@ -16,6 +16,7 @@ type links struct {
 
 	byID    map[member.NodeID]*link
 	all     []*link
+	peak    int         // the most that all had when unused links were dropped
 	listed  []*link     // links that have something to send
 	line    []*link     // links that wait for their turn, in order (turns)
 	flushAt member.Time // when the first listed link is to be flushed
@@ -297,25 +298,6 @@ func (ls *links) shrink() {
 	for _, l := range ls.all {
 		l.shrink()
 	}
-}
-
-// dropUnused drops the links that a new one can replace, and reports whether it has looked for them. It is for the time when no
-// broadcast is kept. A link stays if it has measured its stream. All stay in a small cluster, where the next
-// broadcast needs each of them, and while a relay is under way, whose report may need any.
-func (ls *links) dropUnused() bool {
-	relays := len(ls.line) > 0
-	ls.eachOpen(func(_ *link, p *piece) { relays = relays || p.kind == relayPiece })
-	if relays || len(ls.all) <= starMax {
-		return false
-	}
-	all := ls.all
-	ls.all, ls.byID = nil, make(map[member.NodeID]*link) // a map does not shrink
-	for _, l := range all {
-		if bulk := &l.lanes[wire.LaneBulk]; !l.idle() || bulk.answered != 0 || bulk.silent {
-			ls.all, ls.byID[l.peer.ID] = append(ls.all, l), l
-		}
-	}
-	return true
 }
 
 // freeLarge releases the large buffers of empty lanes, at most once in a second. The lanes of a busy sender are empty after

@@ -76,11 +76,7 @@ func (m *Machine) Tick(now member.Time) {
 	m.intake.expire(now)
 	m.window.owed.tick(now)
 	if m.intake.window.shrink() {
-		m.links.shrink()
-		if m.links.dropUnused() {
-			m.zones.plans = nil
-			m.heard.dropSources()
-		}
+		m.shrink()
 	}
 	m.links.freeLarge(now)
 	m.heard.tickPasts(now)
