@@ -168,7 +168,9 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 		tr.links.setDue(lane, p, until)
 		return
 	}
-	if which == wire.LaneBulk && lane.latest <= p.first && (lane.inFlight > int(p.bytes) || p.tries > 1) { // a single ack may be lost
+	gone := tr.livePeer(l.peer.ID) == nil
+	owesSeveral := lane.inFlight > int(p.bytes) || (p.sent > p.first && !gone) // a single ack may be lost
+	if which == wire.LaneBulk && lane.latest <= p.first && owesSeveral {
 		tr.cfg.Congestion.OnStreamWait(now, l.peer.ID, now.Sub(p.first))
 	}
 	if which == wire.LaneBulk && lane.fallSilent(p) {
@@ -183,7 +185,6 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 	} else if p.kind == relayPiece {
 		hopeless = p.tries > leafTries || p.tries == leafTries && now.Sub(p.first) >= leafPatience
 	}
-	gone := tr.livePeer(l.peer.ID) == nil
 	strandsChunk := gone && which == wire.LaneBulk // a congested cluster would not repair it
 	if p.holdsUp() && (strandsChunk || (p.tries >= delegateTries && tr.mayReplace(now, l, which, p))) {
 		tr.passOn(now, l, p)

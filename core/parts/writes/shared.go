@@ -90,13 +90,13 @@ func (s *shared) onReceipt(now member.Time, e *effect.Event) {
 
 // onAck takes a member's ack for any broadcast of this node. A batch that comes late is taken, but counts in no receipt.
 // So its ack has to end the flight.
-func (s *shared) onAck(now member.Time, broadcast uint64) {
+func (s *shared) onAck(now member.Time, broadcast uint64, fresh bool) {
 	f := s.window.find(broadcast)
 	if f == nil || f.bytes == 0 || f.bytes > wire.ChunkSize {
 		return
 	}
 	s.stall.progress = now
-	if now.Sub(f.sent) >= writesWindow {
+	if !fresh && !f.arrived && now.Sub(f.sent) >= writesWindow {
 		f.end.Hasten(now.Add(lateGrace))
 	}
 }
@@ -222,14 +222,14 @@ func (s *shared) encode(entries []*facts.Entry, bytes int) []byte {
 	return content
 }
 
-// drains reports whether the backlog has to wait for a test of the round trip. A single batch does not: it fits into an empty
-// window of any size, so the result could not make it quicker.
+// drains reports whether the backlog has to wait for a test of the round trip. A single small batch waits only until the
+// window is empty. It then fits at any size, so the result could not make it quicker. A large one would spoil the tests of other writers.
 func (s *shared) drains(now member.Time) bool {
 	if s.window.isWide(now) || !s.window.trip.drain.Due(now) {
 		return false
 	}
 	batch, _ := s.backlog.next(s.window.batchSize(now))
-	return len(batch) < len(s.backlog.entries) || len(s.window.flights) > 0
+	return len(batch) < len(s.backlog.entries) || s.backlog.bytes > burstMax || len(s.window.flights) > 0
 }
 
 // nextBatch returns the writes of the next batch, and whether the window admits them. A probe has none.

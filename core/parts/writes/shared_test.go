@@ -67,7 +67,7 @@ func TestOnlyALateAckEndsAFlightWithoutAReceipt(t *testing.T) {
 	for took, want := range map[time.Duration]int{time.Second: 1, writesWindow: 0} {
 		s := shared{window: window{wall: func(member.Time) int64 { return 0 }}}
 		s.window.onSent(0, flight{broadcast: 1, bytes: windowFirst})
-		s.onAck(member.Time(took), 1)
+		s.onAck(member.Time(took), 1, false)
 		s.window.tick(member.Time(took + lateGrace))
 		if got := len(s.window.flights); got != want {
 			t.Errorf("after an ack that took %v, %d flights are left, want %d", took, got, want)

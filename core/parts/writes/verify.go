@@ -86,7 +86,7 @@ func (w *Broadcaster) OnClaim(id member.NodeID, upTo uint64) {
 
 // onAck implements [broadcast.Config.Acked].
 func (w *Broadcaster) onAck(now member.Time, from member.NodeID, broadcast uint64, fresh bool) {
-	w.shared.onAck(now, broadcast)
+	w.shared.onAck(now, broadcast, fresh)
 	v := &w.verifier
 	if fresh {
 		v.onFresh(broadcast)
