@@ -169,8 +169,8 @@ func (tr *tree) overdue(now member.Time, l *link, which wire.Lane, n wire.Number
 		return
 	}
 	gone := tr.livePeer(l.peer.ID) == nil
-	owesSeveral := lane.inFlight > int(p.bytes) || (p.sent > p.first && !gone) // a single ack may be lost
-	if which == wire.LaneBulk && lane.latest <= p.first && owesSeveral {
+	owesTwoAcks := lane.inFlight > int(p.bytes) || (p.sent > p.first && !gone) // one may be lost
+	if which == wire.LaneBulk && lane.latest <= p.first && owesTwoAcks {
 		tr.cfg.Congestion.OnStreamWait(now, l.peer.ID, now.Sub(p.first))
 	}
 	if which == wire.LaneBulk && lane.fallSilent(p) {

@@ -27,7 +27,7 @@ type ending struct {
 }
 
 // endings holds the last numbers of epochs that have ended, ordered by epoch. With them this node
-// tells others how many broadcasts they have missed, and reports none twice itself. Quiet writers are here, too; see [heard.dropQuiet].
+// tells others how many broadcasts they have missed, and reports none twice itself.
 //
 // A full list drops the epoch that began first. All members drop the same ones that way, so none
 // takes for news what it has dropped and another still has.

@@ -8,20 +8,21 @@ import (
 )
 
 // heard knows which broadcasts have come, by origin and epoch. Each epoch of a node is in at most
-// one of index, pasts and ended.
+// one of index, quiet, pasts and ended.
 type heard struct {
 	*common
 	intake *intake
 
-	origins []*origin                 // those of index and pasts, in order of arrival
-	index   map[member.NodeID]*origin // members in their present epochs
-	pasts   map[life]*origin          // other epochs whose broadcasts may still be kept somewhere
-	pastDue member.Time               // when to look for pasts that can end
+	origins []*origin                     // those of index and pasts, in order of arrival
+	index   map[member.NodeID]*origin     // members in their present epochs
+	quiet   map[member.NodeID]quietOrigin // the same, if nothing of them is kept; only if Batched
+	pasts   map[life]*origin              // other epochs whose broadcasts may still be kept somewhere
+	pastDue member.Time                   // when to look for pasts that can end
 	ended   endings
 }
 
 // any reports whether this node knows of an origin, present or ended.
-func (h *heard) any() bool { return len(h.origins)+len(h.ended) > 0 }
+func (h *heard) any() bool { return len(h.origins)+len(h.quiet)+len(h.ended) > 0 }
 
 // originOf returns what was heard from a member in an epoch. It returns nil, and counts a drop,
 // if the member is unknown, or the epoch is neither its present one nor one of its pasts.
@@ -45,7 +46,7 @@ func (h *heard) originOf(now member.Time, id member.NodeID, epoch member.Epoch) 
 
 // present returns the origin of a member if the member's record has the given epoch; otherwise nil.
 func (h *heard) present(now member.Time, id member.NodeID, epoch member.Epoch) *origin {
-	o := h.index[id]
+	o := h.indexed(id)
 	version := h.cfg.Members.Version()
 	if o != nil && o.epoch == epoch && o.checked == version {
 		return o
@@ -117,14 +118,14 @@ func (h *heard) listedOwn(now member.Time, e *wire.HeardEntry) {
 
 // forget is [Machine.Forget].
 func (h *heard) forget(now member.Time, id member.NodeID) {
-	if o := h.index[id]; o != nil {
+	if o := h.indexed(id); o != nil {
 		h.retire(now, o)
 	}
 }
 
 // onEpoch takes note that a member is in an epoch.
 func (h *heard) onEpoch(now member.Time, id member.NodeID, epoch member.Epoch) {
-	if o := h.index[id]; o != nil && o.epoch != epoch {
+	if o := h.indexed(id); o != nil && o.epoch != epoch {
 		h.retire(now, o)
 	}
 }

@@ -14,7 +14,7 @@ const unusedKeep = starMax
 // shrink frees what only the broadcasts in the window have needed.
 func (m *Machine) shrink() {
 	m.links.shrink()
-	if len(m.repairs.origins) > 0 || m.links.relaying() { // these refer to links and origins
+	if len(m.repairs.origins) > 0 || m.links.hasOpenRelays() { // these refer to links and origins
 		return
 	}
 	if len(m.links.all) > unusedKeep {
@@ -29,8 +29,8 @@ func (m *Machine) shrink() {
 	}
 }
 
-// relaying reports whether a relay waits for its turn, its ack or its report.
-func (ls *links) relaying() bool {
+// hasOpenRelays reports whether a relay waits for its turn, its ack or its report.
+func (ls *links) hasOpenRelays() bool {
 	found := len(ls.line) > 0
 	ls.eachOpen(func(_ *link, p *piece) { found = found || p.kind == relayPiece })
 	return found
@@ -48,22 +48,39 @@ func (ls *links) dropUnused() {
 	}
 }
 
-// dropQuiet keeps only the last number of each member of which no broadcast is missing. [heard.take] goes on from there.
+// quietOrigin is what remains of an origin of which no broadcast is kept or missing.
+type quietOrigin struct {
+	epoch       member.Epoch
+	last        uint64
+	orderedSeen bool
+}
+
+// dropQuiet replaces the origins of other members by quiet ones, where it can.
 func (h *heard) dropQuiet() {
-	if h.ended.crowded() {
-		return
+	if h.quiet == nil {
+		h.quiet = make(map[member.NodeID]quietOrigin)
 	}
 	origins, index := h.origins, h.index
 	h.origins, h.index = nil, make(map[member.NodeID]*origin)
 	for _, o := range origins {
-		present := index[o.id] == o
-		if present && o.id != h.cfg.ID && o.complete() && !h.ended.crowded() {
-			h.ended.add(ending{o.life(), o.base, o.cameAt})
-			continue
-		}
-		h.origins = append(h.origins, o)
-		if present {
-			h.index[o.id] = o
+		switch {
+		case index[o.id] != o: // a past
+			h.origins = append(h.origins, o)
+		case o.id != h.cfg.ID && o.complete():
+			h.quiet[o.id] = quietOrigin{o.epoch, o.base, o.orderedSeen}
+		default:
+			h.origins, h.index[o.id] = append(h.origins, o), o
 		}
 	}
+}
+
+// indexed returns the origin of a member in the index, into which a quiet one returns first; nil if there is none.
+func (h *heard) indexed(id member.NodeID) *origin {
+	if q, found := h.quiet[id]; found {
+		delete(h.quiet, id)
+		o := h.take(life{q.epoch, id})
+		o.startWith(&wire.HeardEntry{Base: q.last}, 0)
+		o.orderedSeen, h.index[id] = q.orderedSeen, o
+	}
+	return h.index[id]
 }

@@ -48,23 +48,43 @@ func TestLinksThatHaveCarriedChunksOutlastTheWindow(t *testing.T) {
 	}
 }
 
-func TestAQuietWriterGoesOnFromItsLastNumber(t *testing.T) {
+// quietWriters returns nodes that have each written once, longer ago than the window.
+func quietWriters(t *testing.T) *world {
+	t.Helper()
 	w := newWorld(t, 40, 1, func(c *Config) { c.Batched, c.Timing.HeardDelay = true, -1 })
 	for i := range w.nodes {
 		w.publish(i, "first", true)
 	}
 	w.runFor(w.nodes[0].cfg.Timing.Window + time.Second)
 	for i, n := range w.nodes {
-		if len(n.heard.origins) != 1 || len(n.heard.ended) != len(w.nodes)-1 {
-			t.Fatalf("node %d keeps %d origins and %d last numbers", i, len(n.heard.origins), len(n.heard.ended))
+		if len(n.heard.origins) != 1 || len(n.heard.quiet) != len(w.nodes)-1 {
+			t.Fatalf("node %d keeps %d origins and %d last numbers", i, len(n.heard.origins), len(n.heard.quiet))
 		}
 	}
+	return w
+}
+
+func TestAQuietWriterGoesOnFromItsLastNumber(t *testing.T) {
+	w := quietWriters(t)
 	last := w.publish(0, "second", true)
 	w.runFor(time.Second)
 	w.checkEverybody(0, last)
 	for i, n := range w.nodes {
 		if o := n.heard.index[idOf(0)]; o.base != last || n.stats.Pulls > 0 {
 			t.Errorf("node %d is at number %d of %d, after %d pulls", i, o.base, last, n.stats.Pulls)
+		}
+	}
+}
+
+func TestAQuietWriterThatRestartsOrIsForgottenBecomesAPast(t *testing.T) {
+	w := quietWriters(t)
+	h := &w.nodes[0].heard
+	h.onEpoch(w.now, idOf(1), 2)
+	h.forget(w.now, idOf(2))
+	for _, i := range []int{1, 2} {
+		_, quiet := h.quiet[idOf(i)]
+		if o := h.pasts[life{1, idOf(i)}]; quiet || o == nil || !o.has(1) || o.has(2) || !o.orderedSeen {
+			t.Errorf("node %d: quiet = %t, and its past is %+v", i, quiet, o)
 		}
 	}
 }

@@ -66,7 +66,7 @@ func (tr *tree) manyAreSlow(now member.Time) bool {
 			slow++
 		}
 	}
-	return slow > max(len(tr.links.all), tr.links.peak)/8
+	return slow > max(len(tr.links.all), min(tr.links.peak, tr.others()))/8
 }
 
 // dropLate gives up the chunks for a peer that have waited too long to be of use: the peer would not keep them. If
