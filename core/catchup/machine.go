@@ -245,6 +245,7 @@ func (m *Machine) whileAlone(now member.Time, s *Sight) (d Decision, e event) {
 	isChosenCluster := func(o Member) bool { return o.Contact && o.Ready && o.Facts != 0 && m.IsApart(&o.Report) }
 	isBlankContact := func(o Member) bool { return o.Contact && o.Ready && o.Lone && o.Facts == 0 }
 	needsOthers := func(o Member) bool { return !o.Lone && !m.saved.Lineage.covers(o.Lineage) }
+	hasJustMet := now.Sub(m.company.began) < retryMin
 	switch {
 	case s.Others == 0:
 	case s.has(isChosenCluster), s.Facts == 0 && s.has(showsFacts):
@@ -258,8 +259,8 @@ func (m *Machine) whileAlone(now member.Time, s *Sight) (d Decision, e event) {
 		return d, done
 	case s.has(m.IsSource):
 		return d, found
-	case s.has(needsOthers) || len(s.Members) == 0:
-		d.Joining = s.hasUnknown() && now.Sub(m.company.began) < retryMin
+	case s.has(needsOthers), len(s.Members) == 0, s.Announced && hasJustMet: // other lone nodes may tell their state before the joiner
+		d.Joining = s.hasUnknown() && hasJustMet
 		if d.Joining && s.Announced {
 			d.Err, d.Report.Expects = Error{Cause: ErrLoading, Shows: Everything}, true
 		}

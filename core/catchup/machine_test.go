@@ -325,3 +325,20 @@ func TestOneSourceWithTheSameFactsDoesNotHideAHalfSync(t *testing.T) {
 		}
 	}
 }
+
+// A node with facts joins several lone ones at once, and these hear from each other first.
+func TestAnnouncedFactsAreAwaitedBesideOtherLoneNodes(t *testing.T) {
+	m := New(0, member.NodeID{'z'}, Past{})
+	if d := m.Step(0, new(scene).sight(0, member.NodeID{})); d.Err != nil {
+		t.Fatalf("alone: %v", d.Err)
+	}
+	invited := scene{members: with(Member{Report: Report{Lone: true, Expects: true, Data: Loaded, Lineage: theirs}}), unknown: 1}
+	for _, waited := range []time.Duration{0, retryMin - 1, retryMin} {
+		now := member.Time(s + waited)
+		sight := invited.sight(now, member.NodeID{})
+		sight.Announced = true
+		if d := m.Step(now, sight); (d.Err == nil) != (waited == retryMin) {
+			t.Errorf("%v after the join, the error is %v", waited, d.Err)
+		}
+	}
+}
