@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hearsay-gossip/hearsay v0.0.0-20270102033617-73d85fa23d02
+	github.com/hearsay-gossip/hearsay v0.0.0-20270102064023-981a8da1ecc6
 )
 
 require (

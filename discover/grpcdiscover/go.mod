@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20270102033617-73d85fa23d02
+	github.com/hearsay-gossip/hearsay v0.0.0-20270102064023-981a8da1ecc6
 	google.golang.org/grpc v1.63.2
 )
 
