@@ -26,9 +26,13 @@ const (
 
 // IsData reports whether a frame carries messages or writes. Joins, probes and anti-entropy choose their peers at
 // random or only once, and so keep no connection open.
-func IsData(payload []byte) bool {
-	t, _, _, err := wire.Next(payload)
-	return err == nil && (t == wire.TypeRelay || t == wire.TypeAnswer || t == wire.TypeDirect || t == wire.TypeWriteBroadcasts)
+// head may end within the first message, as it does before the body of a chunk.
+func IsData(head []byte) bool {
+	if len(head) == 0 {
+		return false
+	}
+	t := wire.Type(head[0])
+	return t == wire.TypeRelay || t == wire.TypeAnswer || t == wire.TypeDirect || t == wire.TypeWriteBroadcasts
 }
 
 // After returns for how long to keep a connection that was needed after a pause.

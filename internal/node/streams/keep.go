@@ -77,6 +77,23 @@ func (l *link) restTime() time.Duration {
 	return left
 }
 
+// awaitsClose reports whether a link rests only to let its peer close first. It takes no frames, since that may happen at any
+// time, and a peer of an earlier release would not answer a test.
+func (l *link) awaitsClose() bool { return l.state == resting && !l.kept }
+
+// setAside frees the destination of a dialled link for another one. The link stays open, and counts towards dialledMax: its
+// peer still takes it for active, and is likely to write just when this node does.
+func (l *link) setAside() {
+	s := l.pool
+	delete(s.dialled, l.to)
+	l.to.aside = true
+	older := s.dialled[l.to]
+	s.dialled[l.to] = l
+	if older != nil {
+		s.remove(older)
+	}
+}
+
 func (l *link) becomeResting() {
 	l.state = resting
 	l.timer.Reset(l.restTime())

@@ -306,3 +306,47 @@ func TestAStreamThatBreaksAfterALargeFrameTakesNoPlaceOfAKeptOne(t *testing.T) {
 		}
 	})
 }
+
+func TestChunksKeepAStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, chunk := hosts(t, 2), data(wire.ChunkSize)
+		for range 4 {
+			h[0].pool.Send(identity(1).ID(), addrOf(1), chunk[:50], chunk[50:])
+			time.Sleep(10 * time.Second)
+		}
+		h[1].want(t, 4, 2, 1)
+	})
+}
+
+// A large broadcast makes all members write at once.
+func TestAPeerLosesNothingOnAStreamThatOutlivesALargeFrame(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := hosts(t, 2)
+		h[0].send(1, data(2*chunkSize), idleAccepted-time.Second)
+		h[0].perKB.Store(int64(time.Millisecond)) // so the next handshake takes time
+		h[0].send(1, data(1), 0)
+		h[1].want(t, 1, 1, 1) // its next frame might be on the wire already
+		h[1].send(0, data(1), time.Hour)
+		h[0].want(t, 1, 2, 0)
+		h[1].want(t, 2, 2, 0)
+	})
+}
+
+func TestNoJoinOrProbeWaitsOnAStreamThatOutlivesALargeFrame(t *testing.T) {
+	for _, to := range []destination{{}, {to: identity(1).ID(), fresh: true}} {
+		synctest.Test(t, func(t *testing.T) {
+			h := hosts(t, 2)
+			var ends atomic.Int64
+			h[0].pool.cfg.Unreachable = func(netip.AddrPort, error) { ends.Add(1) }
+			h[0].pool.SendWith(to.to, addrOf(1), data(2*chunkSize), nil, Options{Fresh: to.fresh})
+			synctest.Wait()
+			h[1].send(0, data(1), idleAccepted-time.Second)
+			h[0].pool.SendWith(to.to, addrOf(1), data(1), nil, Options{Fresh: to.fresh})
+			time.Sleep(2 * time.Second)
+			h[1].want(t, 2, 2, 1)
+			if ends.Load() != 0 {
+				t.Error("the end of the first stream has ended the second join")
+			}
+		})
+	}
+}

@@ -157,6 +157,7 @@ type destination struct {
 	addr  netip.AddrPort
 	fresh bool // see Options
 	small bool
+	aside bool // another link has taken its place; see setAside
 }
 
 // Options say which stream a frame needs.
@@ -187,7 +188,7 @@ func (s *Pool) Send(peer member.NodeID, addr netip.AddrPort, payload, tail []byt
 
 // SendWith is Send with options.
 func (s *Pool) SendWith(peer member.NodeID, addr netip.AddrPort, payload, tail []byte, options Options) {
-	to := destination{peer, addr, options.Fresh, options.Small}
+	to := destination{to: peer, addr: addr, fresh: options.Fresh, small: options.Small}
 	f := newFrame(payload, tail)
 	c := classOf(payload)
 	if len(tail) > 0 {
@@ -215,24 +216,25 @@ func (s *Pool) SendWith(peer member.NodeID, addr netip.AddrPort, payload, tail [
 // linkTo returns the link to a destination, and begins to dial if there is none. It returns nil
 // if there are too many links.
 func (s *Pool) linkTo(to destination) *link {
-	if open := s.peers[to.to]; len(open) > 0 && !to.fresh {
-		l := open[len(open)-1]
-		if l.state == resting && !l.kept { // its peer may be of a release that would not answer the test
-			s.remove(l)
-			return s.linkTo(to)
+	for _, l := range slices.Backward(s.peers[to.to]) {
+		if to.fresh || l.awaitsClose() {
+			continue
 		}
 		if l.state == resting {
 			l.becomeWaking(to)
 		}
 		return l
 	}
-	if l := s.dialled[to]; l != nil {
-		return l
-	}
 	small := to
-	small.small = true
-	if l := s.dialled[small]; l != nil { // it passes wherever full segments do
-		return l
+	small.small = true // it passes wherever full segments do
+	for _, key := range []destination{to, small} {
+		switch l := s.dialled[key]; {
+		case l == nil:
+		case l.awaitsClose():
+			l.setAside()
+		default:
+			return l
+		}
 	}
 	if s.closed || len(s.dialled) >= dialledMax && !s.evict(true) {
 		return nil
@@ -263,7 +265,7 @@ func (s *Pool) dial(l *link) {
 	defer l.linger()
 	err := l.read()
 	s.cfg.Drops.AddSome(drops.StreamLost, l.close())
-	if l.to.to.IsZero() {
+	if l.to.to.IsZero() && !l.to.aside {
 		s.cfg.Unreachable(l.addr, fmt.Errorf("%w: %w", ErrNoAnswer, err))
 	}
 }
