@@ -123,6 +123,9 @@ type Leave struct{ Asked int }
 // PrepareLeave says that a [Leave] follows as soon as the messages of this node have been sent.
 type PrepareLeave struct{}
 
+// Stop is the last input of a node that is closed. The step sends waiting writes, as far as that needs no answer.
+type Stop struct{}
+
 // Retire turns a dead member into one that has left. The step sets OK to false if the member is
 // unknown or not dead. With a Name instead of an ID, it is one of [Former] that is not in the table.
 type Retire struct {
@@ -297,5 +300,6 @@ func (*Addresses) input()    {}
 func (*Put) input()          {}
 func (*Delete) input()       {}
 func (PrepareLeave) input()  {}
+func (Stop) input()          {}
 func (*Leave) input()        {}
 func (*Retire) input()       {}

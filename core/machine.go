@@ -233,6 +233,8 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.control.OnLeave(now)
 		m.messages.Flush(now) // nothing repeats a message that is sent once
 		in.Asked = m.swim.Leave(now)
+	case Stop:
+		m.writes.Stop(now)
 	case *Retire:
 		in.OK = m.swim.Retire(now, in.ID) || m.loader.Retire(now, in.Name)
 	}

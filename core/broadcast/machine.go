@@ -101,6 +101,9 @@ func (m *Machine) Flush(now member.Time) {
 	m.turns.tick(now)
 }
 
+// DatagramRoom returns the size of the largest content that is not sent by stream.
+func (m *Machine) DatagramRoom() int { return m.cfg.PayloadMax - relayOverhead }
+
 // Message is what [Machine.Publish] sends. Members that do not match Filter pass the message on
 // and keep it for repair, but do not deliver it.
 type Message struct {

@@ -12,6 +12,7 @@
 //   - headroom.go: the test for a wide link, on which the window does not bind;
 //   - bypass.go: the small writes that overtake a long backlog;
 //   - mintrip.go, stall.go: the tests for a delay that a smaller window would not shorten;
+//   - stop.go: what a node still sends when it is closed;
 //   - verify.go: the proof that the writes were new to the members, and no repeats after a memory snapshot.
 //
 // Receipts tell the writer of a shared fact how many members have it; package confirm keeps track of that.

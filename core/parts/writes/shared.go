@@ -257,12 +257,17 @@ func (w *Broadcaster) publishBatch(now member.Time) {
 		return
 	}
 	s.batch.content = s.encode(entries, bytes)
+	isStreamed := len(s.batch.content) > w.broadcasts.DatagramRoom()
 	number, ok := s.batch.publish(now, w.broadcasts, w.pause())
 	s.batch.content, s.late = nil, !ok
 	if !ok {
 		return
 	}
-	s.window.onSent(now, flight{broadcast: number, first: s.backlog.entries[0].Dot().Seq, bytes: bytes})
+	sent := flight{broadcast: number, first: s.backlog.entries[0].Dot().Seq, bytes: bytes}
+	if isStreamed {
+		sent.streamed = slices.Clone(entries)
+	}
+	s.window.onSent(now, sent)
 	s.onBatch(now, bytes, true)
 	if bytes > 0 {
 		w.node.OnPublished(now, number, entries[len(entries)-1].Dot().Seq)

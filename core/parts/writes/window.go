@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -32,6 +33,7 @@ type flight struct {
 	sent      member.Time
 	arrived   bool // at some member
 	end       effect.Timer
+	streamed  []*facts.Entry // its writes, if it is too large for a datagram and has not arrived
 }
 
 const (
@@ -150,7 +152,9 @@ func (w *window) onReceipt(now member.Time, e *effect.Event) (progress bool) {
 	if f.bytes == 0 && e.Count > 1 && !f.arrived {
 		w.onProbe(took)
 	}
-	f.arrived = e.Count > 1
+	if f.arrived = e.Count > 1; f.arrived {
+		f.streamed = nil
+	}
 	switch {
 	case e.Done, e.Confirmed && 2*e.Count > e.Total: // only laggards are left
 		f.end.Hasten(now)

@@ -148,6 +148,9 @@ func (l *Loop) run() {
 		case <-l.timer.C:
 			l.armed, limit = member.Never, drainTime
 		case <-d.ctx.Done():
+			if d.Err() == nil {
+				l.Step(core.Stop{})
+			}
 			return
 		}
 		l.drain(begun.Add(limit))
