@@ -21,6 +21,7 @@ import (
 type settings struct {
 	size, messages int
 	timeout        time.Duration
+	tcp            string
 }
 
 // Workload sends one message at a time, each from another node. A case is a bandwidth in Mbit/s.
@@ -32,6 +33,7 @@ func Workload() harness.Workload {
 		Flags: func(flags *flag.FlagSet) {
 			flags.IntVar(&s.size, "size", 4<<20, "`bytes` of a payload")
 			flags.IntVar(&s.messages, "broadcasts", 3, "messages of each run")
+			flags.StringVar(&s.tcp, "tcp", "cubic", "TCP's congestion control `algorithm`")
 			flags.DurationVar(&s.timeout, "timeout", 3*time.Minute, "for a message to reach all nodes, and the links to fall silent")
 		},
 		Measure: func(ctx context.Context, j harness.Job, f *harness.Figures) error {
@@ -70,7 +72,7 @@ func (s settings) measure(ctx context.Context, j harness.Job, f *harness.Figures
 	}()
 	c := &cluster{lab: lab, hosts: j.Nodes, said: make(chan string)}
 	for i := range j.Nodes {
-		if err := errors.Join(lab.Limit(i, mbit), c.start(ctx, i)); err != nil {
+		if err := errors.Join(lab.Limit(i, mbit), lab.Host(i).SetCongestionControl(s.tcp), c.start(ctx, i)); err != nil {
 			return err
 		}
 	}

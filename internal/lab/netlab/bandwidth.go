@@ -3,6 +3,7 @@ package netlab
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"strconv"
 	"strings"
@@ -20,6 +21,12 @@ func (l *Lab) Limit(host, mbit int) error {
 		l.hosts[host].ns.run(script(device), "tc", "-batch", "-"),
 		namespace{l.name.hub()}.run(script(portName(host)), "tc", "-batch", "-"),
 	)
+}
+
+// SetCongestionControl chooses the algorithm, such as cubic or bbr, of the host's later TCP connections over IPv4.
+func (h *Host) SetCongestionControl(name string) error {
+	subnet := netip.PrefixFrom(hostAddr(0), 24).Masked()
+	return h.ns.run("", "ip", "route", "replace", subnet.String(), "dev", device, "congctl", name)
 }
 
 // Sent returns the bytes of all frames that have left the host.
