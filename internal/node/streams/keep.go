@@ -86,12 +86,8 @@ func (l *link) awaitsClose() bool { return l.state == resting && !l.kept }
 func (l *link) setAside() {
 	s := l.pool
 	delete(s.dialled, l.to)
-	l.to.aside = true
-	older := s.dialled[l.to]
+	l.to.aside = l
 	s.dialled[l.to] = l
-	if older != nil {
-		s.remove(older)
-	}
 }
 
 func (l *link) becomeResting() {
@@ -113,8 +109,17 @@ func (l *link) becomeActive() {
 	l.startWriting()
 }
 
-// redial moves the frames of a link that did not wake to another one.
-func (l *link) redial() {
+// endWaking gives up a link that has not answered in time. It stays open for now: its peer may only be slow, and then takes it for active.
+func (l *link) endWaking() {
+	keepFor := l.keepFor
+	l.pool.reserved--
+	l.state, l.kept, l.keepFor = resting, false, 0
+	l.timer.Reset(idleAccepted)
+	l.redial(keepFor)
+}
+
+// redial moves the frames of a link that did not wake to another one, which is kept in its place.
+func (l *link) redial(keepFor time.Duration) {
 	s := l.pool
 	next := s.linkTo(l.fallback)
 	waiting := l.queue
@@ -124,7 +129,7 @@ func (l *link) redial() {
 		s.cfg.Drops.AddSome(drops.StreamLimit, waiting.len())
 		return
 	}
-	if l.keepFor > 0 && next.reserve(l.keepFor) {
+	if next.reserve(keepFor) {
 		next.tell(signalKeep)
 	}
 	for c := range classes {

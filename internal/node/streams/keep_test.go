@@ -350,3 +350,28 @@ func TestNoJoinOrProbeWaitsOnAStreamThatOutlivesALargeFrame(t *testing.T) {
 		})
 	}
 }
+
+func TestAPeerThatAnswersATestLateLosesNoFrame(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := hosts(t, 2)
+		h[0].send(1, data(1), 10*time.Second)
+		h[0].send(1, data(1), 10*time.Second)
+		h[0].perKB.Store(int64(2 * wakeMin))
+		h[1].send(0, data(1), time.Millisecond)
+		h[0].send(1, data(1), time.Hour)
+		h[0].want(t, 1, 3, 0)
+		h[1].want(t, 3, 3, 0)
+		if n := h[1].pool.reserved; n != 0 {
+			t.Errorf("%d places are taken", n)
+		}
+	})
+}
+
+func TestTheIdlestStreamOfAPeerMakesRoom(t *testing.T) {
+	now := time.Now()
+	busy, idle := &link{used: now}, &link{used: now.Add(-time.Second)}
+	slow := &link{used: now.Add(-2 * time.Second), progressed: now}
+	if leastNeeded([]*link{busy, slow, idle}) != idle {
+		t.Error("a stream that is in use is closed")
+	}
+}

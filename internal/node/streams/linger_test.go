@@ -120,3 +120,25 @@ func TestAReportResetsNoStreamThatIsClosed(t *testing.T) {
 		})
 	}
 }
+
+func TestAStreamThatWasOpenedForAProofIsClosedInTheEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := hosts(t, 2)
+		var running sync.WaitGroup
+		pool := New(Config{
+			ID: identity(0).ID(), Transport: buffering{h[0].Transport}, Proof: proofOf(t, 0), Drops: drops.NewCounter(),
+			Log: slog.New(slog.DiscardHandler), Context: t.Context(), Running: &running,
+		})
+		pool.mu.Lock()
+		pool.askProof(&link{peer: identity(1).ID(), addr: addrOf(1), dialled: true})
+		pool.mu.Unlock()
+		time.Sleep(2 * time.Second)
+		pool.Send(identity(1).ID(), addrOf(1), data(2*reportedMin), nil)
+		running.Wait()
+		time.Sleep(time.Minute)
+		h[1].want(t, 1, 1, 0)
+		if pool.lingering != 0 {
+			t.Error("its socket is still half open")
+		}
+	})
+}

@@ -44,7 +44,8 @@ func (s *Pool) SetRing(ring *seal.Ring, also func(*seal.Ring) error, addrOf func
 	}
 	s.keys, s.addrOf = ring.KeyIDs(), addrOf
 	for _, l := range slices.Clone(s.links) {
-		if l.state == resting && l.sealed && l.key != s.keys[0] { // a proof would cost as much as a new link
+		isUnused := l.state == resting && time.Since(l.used) >= idleAccepted // by its peer, too
+		if isUnused && l.sealed && l.key != s.keys[0] { // a proof would cost as much as a new link
 			s.remove(l)
 		}
 	}
@@ -155,6 +156,7 @@ func (s *Pool) askProof(of *link) {
 		delete(s.proving, to.to)
 		s.mu.Unlock()
 		if err == nil {
+			defer l.linger()
 			_ = l.read() // it does not matter why the link ends
 		} else {
 			s.logFailure(l.addr, err)

@@ -157,7 +157,7 @@ type destination struct {
 	addr  netip.AddrPort
 	fresh bool // see Options
 	small bool
-	aside bool // another link has taken its place; see setAside
+	aside *link // makes it unique once another link has taken its place; see setAside
 }
 
 // Options say which stream a frame needs.
@@ -265,7 +265,7 @@ func (s *Pool) dial(l *link) {
 	defer l.linger()
 	err := l.read()
 	s.cfg.Drops.AddSome(drops.StreamLost, l.close())
-	if l.to.to.IsZero() && !l.to.aside {
+	if l.to.to.IsZero() && l.to.aside == nil {
 		s.cfg.Unreachable(l.addr, fmt.Errorf("%w: %w", ErrNoAnswer, err))
 	}
 }
@@ -425,7 +425,7 @@ func (s *Pool) remove(l *link) {
 		s.clear()
 	}
 	if l.state == waking && !s.closed {
-		l.redial()
+		l.redial(l.keepFor)
 	}
 }
 
