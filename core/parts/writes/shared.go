@@ -41,6 +41,7 @@ const (
 // together arrive together. It always reports true, as [facts.Config.Broadcast].
 func (w *Broadcaster) AddShared(now member.Time, e *facts.Entry) bool {
 	if len(w.shared.backlog.entries) == 0 && w.allArrived() {
+		clear(w.shared.window.flights)
 		w.shared.window.flights = w.shared.window.flights[:0]
 	}
 	w.shared.backlog.add(e)

@@ -1,37 +1,52 @@
 package writes
 
-import "github.com/hearsay-gossip/hearsay/member"
+import (
+	"cmp"
+
+	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/member"
+)
 
 // lastMax bounds the writes that Stop sends. A link takes no more without an ack.
 const lastMax = 64 << 10
 
-// Stop sends the oldest writes that would be lost with this node, which stops without waiting for anything. A stream may
-// not be open yet, so they go in datagrams. They end before the first that does not fit into one, and so leave no gap.
+// Stop sends the oldest writes that would be lost with this node, which stops without waiting for an answer. A stream may
+// not be open yet, so they go in datagrams. They end before the first that does not fit into one, which would leave a gap.
 func (w *Broadcaster) Stop(now member.Time) {
 	last := w.shared.atRisk()
-	for sent := 0; len(last.entries) > 0 && sent < lastMax; {
-		entries, bytes := last.next(w.broadcasts.DatagramRoom() - len(w.shared.batch.head))
-		content := w.shared.encode(entries, bytes)
-		if len(content) > w.broadcasts.DatagramRoom() {
+	for sent := 0; len(last) > 0 && sent < lastMax; {
+		count := fitting(last, w.broadcasts.DatagramRoom()-len(w.shared.batch.head))
+		if count == 0 {
 			break
 		}
-		if _, _, err := w.broadcasts.PublishContent(now, content, bytes); err != nil {
+		content := w.shared.encode(last[:count], 0)
+		if _, _, err := w.broadcasts.PublishContent(now, content, len(content)); err != nil {
 			break
 		}
-		last.remove(len(entries), bytes)
-		sent += bytes
+		last, sent = last[count:], sent+len(content)
 	}
 	w.Flush(now)
 }
 
-// atRisk returns the writes that wait in a stream or in the backlog, in their order.
-func (s *shared) atRisk() (writes backlog) {
-	for i := range s.window.flights {
-		for _, e := range s.window.flights[i].streamed {
-			writes.add(e)
+// fitting returns how many writes fit into some bytes. If it can, it keeps a value with the deletions that follow it; see [backlog.next].
+func fitting(entries []*facts.Entry, room int) int {
+	var encoded []byte
+	lastValue := 0
+	for i, e := range entries {
+		if !e.Deleted() {
+			lastValue = i
+		}
+		if encoded = e.AppendWrite(encoded); len(encoded) > room {
+			return cmp.Or(lastValue, i)
 		}
 	}
-	writes.entries = append(writes.entries, s.backlog.entries...)
-	writes.bytes += s.backlog.bytes
-	return writes
+	return len(entries)
+}
+
+// atRisk returns the writes that wait in a stream or in the backlog, in their order.
+func (s *shared) atRisk() (entries []*facts.Entry) {
+	for i := range s.window.flights {
+		entries = append(entries, s.window.flights[i].streamed...)
+	}
+	return append(entries, s.backlog.entries...)
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"sync"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
@@ -115,6 +116,23 @@ func (l *Loop) sendDatagram(now core.Time, p *core.Packet) {
 		return
 	}
 	l.driver.sent(len(sealed), l.driver.Transport.Send(p.Addr, sealed))
+}
+
+// lastSendMax bounds sendLast, since a send waits while the socket's buffer is full.
+const lastSendMax = 100 * time.Millisecond
+
+// sendLast sends the datagrams of a node that is being closed. They are ordered by member, so the first members get all of theirs.
+func (l *Loop) sendLast() {
+	if l.driver.Err() != nil {
+		return
+	}
+	now := l.Now()
+	out := l.Machine.Step(now, core.Stop{})
+	for i := 0; i < len(out.Packets) && l.Now().Sub(now) < lastSendMax; i++ {
+		if p := &out.Packets[i]; !p.Knock && p.Lane != core.Stream {
+			l.sendDatagram(now, p)
+		}
+	}
 }
 
 // sent counts a datagram that was sent, or why it was not.

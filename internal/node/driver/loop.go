@@ -148,9 +148,7 @@ func (l *Loop) run() {
 		case <-l.timer.C:
 			l.armed, limit = member.Never, drainTime
 		case <-d.ctx.Done():
-			if d.Err() == nil {
-				l.Step(core.Stop{})
-			}
+			l.sendLast()
 			return
 		}
 		l.drain(begun.Add(limit))
