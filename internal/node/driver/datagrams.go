@@ -118,7 +118,7 @@ func (l *Loop) sendDatagram(now core.Time, p *core.Packet) {
 	l.driver.sent(len(sealed), l.driver.Transport.Send(p.Addr, sealed))
 }
 
-// lastSendMax bounds sendLast, since a send waits while the socket's buffer is full.
+// After lastSendMax, sendLast begins no further send. Each waits while the socket's buffer is full.
 const lastSendMax = 100 * time.Millisecond
 
 // sendLast sends the datagrams of a node that is being closed. They are ordered by member, so the first members get all of theirs.
@@ -126,8 +126,8 @@ func (l *Loop) sendLast() {
 	if l.driver.Err() != nil {
 		return
 	}
+	out := l.Machine.Step(l.Now(), core.Stop{})
 	now := l.Now()
-	out := l.Machine.Step(now, core.Stop{})
 	for i := 0; i < len(out.Packets) && l.Now().Sub(now) < lastSendMax; i++ {
 		if p := &out.Packets[i]; !p.Knock && p.Lane != core.Stream {
 			l.sendDatagram(now, p)

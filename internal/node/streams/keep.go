@@ -99,6 +99,7 @@ func (l *link) becomeResting() {
 func (l *link) becomeWaking(to destination) {
 	l.state = waking
 	l.fallback = to
+	l.used = time.Now()
 	l.timer.Reset(max(l.handshake, wakeMin))
 	l.tell(signalKeep)
 }

@@ -366,12 +366,3 @@ func TestAPeerThatAnswersATestLateLosesNoFrame(t *testing.T) {
 		}
 	})
 }
-
-func TestTheIdlestStreamOfAPeerMakesRoom(t *testing.T) {
-	now := time.Now()
-	busy, idle := &link{used: now}, &link{used: now.Add(-time.Second)}
-	slow := &link{used: now.Add(-2 * time.Second), progressed: now}
-	if leastNeeded([]*link{busy, slow, idle}) != idle {
-		t.Error("a stream that is in use is closed")
-	}
-}

@@ -75,7 +75,8 @@ func (l *link) open(conn *seal.Conn, raw net.Conn, began time.Time) bool {
 	}
 	if others := s.peers[l.peer]; len(others) >= peerMax {
 		s.cfg.Drops.Add(drops.StreamLimit)
-		s.remove(leastNeeded(others))
+		quiet := slices.IndexFunc(others, func(other *link) bool { return time.Since(other.progressed) >= stallMax })
+		s.remove(others[max(quiet, 0)])
 	}
 	s.peers[l.peer] = append(s.peers[l.peer], l)
 	l.key, l.sealed = conn.Key()
@@ -84,17 +85,6 @@ func (l *link) open(conn *seal.Conn, raw net.Conn, began time.Time) bool {
 	s.open++
 	l.startWriting()
 	return true
-}
-
-// leastNeeded returns the link that has been idle for longest. One with a slow frame comes last.
-func leastNeeded(links []*link) *link {
-	neededUntil := func(l *link) time.Time {
-		if time.Since(l.progressed) < stallMax {
-			return l.progressed.Add(stallMax)
-		}
-		return l.used
-	}
-	return slices.MinFunc(links, func(a, b *link) int { return neededUntil(a).Compare(neededUntil(b)) })
 }
 
 // newTimer returns a timer that calls expire. The runtime may keep a stopped timer until it would be due, so
@@ -108,7 +98,7 @@ func (l *link) newTimer() *time.Timer {
 	})
 }
 
-// expire closes a link whose time is over, or lets it rest.
+// expire closes a link whose time is over, lets it rest, or ends its test.
 func (l *link) expire() {
 	l.pool.mu.Lock()
 	defer l.pool.mu.Unlock()

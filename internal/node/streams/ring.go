@@ -45,7 +45,7 @@ func (s *Pool) SetRing(ring *seal.Ring, also func(*seal.Ring) error, addrOf func
 	s.keys, s.addrOf = ring.KeyIDs(), addrOf
 	for _, l := range slices.Clone(s.links) {
 		isUnused := l.state == resting && time.Since(l.used) >= idleAccepted // by its peer, too
-		if isUnused && l.sealed && l.key != s.keys[0] { // a proof would cost as much as a new link
+		if isUnused && l.sealed && l.key != s.keys[0] {                      // a proof would cost as much as a new link
 			s.remove(l)
 		}
 	}
