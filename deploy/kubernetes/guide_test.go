@@ -16,7 +16,12 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
-const deleteAgents = "kubectl delete pods -l app.kubernetes.io/instance=hearsay"
+const (
+	// kubectl 1.34 can mistake the successor of a StatefulSet's pod for that pod, and then waits for ever
+	// (kubernetes/kubernetes#135562). awaitCluster waits for the successors instead.
+	deletePods   = "kubectl delete pods --wait=false "
+	deleteAgents = deletePods + "-l app.kubernetes.io/instance=hearsay"
+)
 
 // TestGuide runs the commands of the manual in kubelab. Each story has a namespace.
 func TestGuide(t *testing.T) {
@@ -177,7 +182,7 @@ func (o *operator) playStatefulSet() {
 	o.put("dark")
 	o.run(o.guide("Scaling"))
 	five := o.awaitCluster(5)
-	o.run("kubectl delete pods hearsay-0 hearsay-2 hearsay-4")
+	o.run(deletePods + "hearsay-0 hearsay-2 hearsay-4")
 	o.wantWhole(five, "dark")
 	o.removed = []string{"hearsay-3", "hearsay-4"}
 	o.run(o.guide("Scaling") + " --set replicas=3")
