@@ -9,6 +9,10 @@ import (
 	"strings"
 )
 
+// quickly makes the compiler use less CPU, which is most of what a mutant costs. Stack traces need no debug
+// information, and the builds already run side by side.
+const quickly = "-gcflags=./...=-dwarf=false -c=1"
+
 // Build lays the patch over the source at root and builds the victim, with the
 // changed files beside it in dir. It returns the path of the binary, which ends
 // in the name of the mutant.
@@ -22,7 +26,7 @@ func (m *Mutant) Build(root, dir string) (string, error) {
 		return "", err
 	}
 	binary := filepath.Join(dir, m.Name)
-	cmd := exec.Command("go", "build", "-overlay", list, "-o", binary, "./sim/mutants/victim")
+	cmd := exec.Command("go", "build", quickly, "-overlay", list, "-o", binary, "./sim/mutants/victim")
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%s: %w\n%s", m.Name, err, out)
@@ -37,7 +41,7 @@ func (m *Mutant) RunTest(root, dir string) (End, error) {
 	if err != nil {
 		return End{}, err
 	}
-	cmd := exec.Command("go", "test", "-vet=off", "-failfast", "-overlay", list, m.Test)
+	cmd := exec.Command("go", "test", quickly, "-vet=off", "-failfast", "-overlay", list, m.Test)
 	cmd.Dir = root
 	out, err := cmd.CombinedOutput()
 	if _, failed, found := strings.Cut(string(out), "--- FAIL: "); found {

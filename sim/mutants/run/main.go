@@ -1,5 +1,5 @@
 // Command run builds every mutant and runs the swarm on it until it is caught,
-// on two processors some minutes for all of them. It fails if one survives
+// on two processors up to half an hour for all of them. It fails if one survives
 // that should not, or one is caught that should not.
 //
 //	go run ./sim/mutants/run [-runs 2000] [-nodes 30] [name ...]
