@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20270102091912-a20ed47cca58
+	github.com/hearsay-gossip/hearsay v0.0.0-20270102135759-0ec148a807eb
 )
 
 require (
