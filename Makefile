@@ -57,7 +57,7 @@ fuzz: ## each fuzz target for FUZZ executions, from its corpus
 	tools/fuzz $(FUZZ) $(PKG)
 
 sim: ## the whole simulation corpus
-	LARGE_TESTS=1 $(GO) test ./sim -count=1 -timeout=90m -run TestCorpus -args -corpus=full
+	LARGE_TESTS=1 $(GO) test ./sim -count=1 -timeout=80m -run TestCorpus -args -corpus=full
 
 stores: ## stores of shared facts alone, 1,500 random seeds
 	$(GO) run ./sim/stores/run -runs=1500
