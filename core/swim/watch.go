@@ -58,10 +58,11 @@ func (j *judge) watch(now member.Time, e *entry) {
 	j.watches = append(j.watches, w)
 }
 
-// mayWatch reports whether a watch of a member could prove something. Without UDP it needs handshakes, and if CPU time is
-// short, those of all watches together would silence live members.
+// mayWatch reports whether a watch of a member could prove something. Its pings need handshakes without UDP, and in a large
+// cluster that is forming, where few members have met. If CPU time is short, those of all watches together would silence live members.
 func (j *judge) mayWatch(now member.Time, e *entry) bool {
-	affordable := j.cfg.laneTo(e.ID()) == effect.Datagram || !j.starved.Running(now)
+	needsHandshakes := j.cfg.laneTo(e.ID()) == effect.Stream || (j.table.Live() > rushMin && j.forming.underway(now))
+	affordable := !needsHandshakes || !j.starved.Running(now)
 	return affordable && e != j.table.self && !e.state.Gone() && !e.isLate(now) && !j.impaired()
 }
 

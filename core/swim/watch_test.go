@@ -29,3 +29,34 @@ func TestAWatchNeedsAnAnswerAfterAPauseForItsVerdict(t *testing.T) {
 	round(0)
 	r.wantClaim(3, claim(member.Dead, 1, 0))
 }
+
+func TestALargeCrowdThatLacksCPUTimeIsNotWatched(t *testing.T) {
+	for name, c := range map[string]struct {
+		members                  int
+		crowd, starved, isWanted bool
+	}{
+		"large crowd without CPU time":   {rushMin + 20, true, true, false},
+		"large crowd":                    {rushMin + 20, true, false, true},
+		"small crowd without CPU time":   {rushMin - 20, true, true, true},
+		"large cluster without CPU time": {rushMin + 20, false, true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, c.members)
+			r.forming.last = 0
+			r.judge.watch(r.now, r.entry(3))
+			if c.crowd {
+				r.forming.last = r.now
+			}
+			if c.starved {
+				r.judge.starved.Start(r.now, time.Minute)
+			}
+			r.judge.watch(r.now, r.entry(4))
+			r.judge.tickWatches(r.now.Add(2 * time.Second))
+			for _, i := range []int{3, 4} {
+				if got := r.judge.watchOf(r.entry(i)) != nil; got != c.isWanted {
+					t.Errorf("member %d is watched: %v, want %v", i, got, c.isWanted)
+				}
+			}
+		})
+	}
+}
