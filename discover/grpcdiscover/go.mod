@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20270102135759-0ec148a807eb
+	github.com/hearsay-gossip/hearsay v0.0.0-20270102142851-61ed976edf27
 	google.golang.org/grpc v1.63.2
 )
 
