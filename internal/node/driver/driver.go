@@ -210,6 +210,9 @@ func (d *Driver) Within(ctx context.Context) (context.Context, context.CancelFun
 	}
 }
 
+// StopBy sets the time after which Close waits for no stream.
+func (d *Driver) StopBy(deadline time.Time) { d.streams.StopBy(deadline) }
+
 // Close stops the node and waits until it has stopped. The error is that of closing the transport.
 func (d *Driver) Close() error {
 	d.cancel()

@@ -54,7 +54,7 @@ func (l *link) drain() {
 	for time.Since(heard) < patience && time.Now().Before(end) {
 		if l.pool.cfg.Context.Err() != nil && patience != stopSilence {
 			patience = stopSilence
-			end = time.Now().Add(stopLinger)
+			end = l.pool.endOfStop()
 		}
 		_ = l.raw.SetReadDeadline(time.Now().Add(lingerCheck)) // it has worked in hangUp
 		switch _, err := l.raw.Read(discard); {
@@ -64,4 +64,16 @@ func (l *link) drain() {
 			return
 		}
 	}
+}
+
+// StopBy sets the time after which a pool that stops waits for no link. Only the first call counts.
+func (s *Pool) StopBy(deadline time.Time) { s.stopBy.CompareAndSwap(nil, &deadline) }
+
+// endOfStop returns until when a link may linger in a stop that begins now.
+func (s *Pool) endOfStop() time.Time {
+	end := time.Now().Add(stopLinger)
+	if deadline := s.stopBy.Load(); deadline != nil && deadline.Before(end) {
+		return *deadline
+	}
+	return end
 }

@@ -130,6 +130,8 @@ type Pool struct {
 	framesSent, framesReceived atomic.Uint64
 	bytesSent, bytesReceived   atomic.Uint64
 
+	stopBy atomic.Pointer[time.Time] // see StopBy
+
 	mu        sync.Mutex // never held while waiting for anything
 	closed    bool
 	links     []*link
