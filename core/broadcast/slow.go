@@ -35,6 +35,9 @@ func (pc *pace) acked(now member.Time, elapsed time.Duration) {
 // limit returns from which time to its ack a chunk shows that the peer is slow.
 func (pc *pace) limit() time.Duration { return max(slowTimes*pc.mean, slowMin) }
 
+// isSlow reports whether an ack took much longer than the earlier ones. The first one has none to compare with.
+func (pc *pace) isSlow(elapsed time.Duration) bool { return pc.last != 0 && elapsed >= pc.limit() }
+
 // holdsUp reports whether others wait for a piece, since its receiver has to pass it on.
 func (p *piece) holdsUp() bool {
 	return p.kind == relayPiece && p.delegate && !p.orphan && (p.state == queued || p.state == sent)

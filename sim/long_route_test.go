@@ -1,0 +1,17 @@
+package sim
+
+import (
+	"testing"
+	"time"
+)
+
+// The first chunk takes over 400 ms, by its handshake alone. If that made its receiver count as slow, the
+// rest would be left to anti-entropy.
+func TestTheFirstBurstOnALongRouteIsSentWhole(t *testing.T) {
+	for seed := range uint64(3) {
+		c := newCluster(t, Options{Nodes: 3, Seed: seed + 1, Network: Network{Latency: 75 * time.Millisecond}})
+		c.StartAll(0)
+		c.Run(30 * time.Second)
+		until(t, c, 1800*time.Millisecond, "the burst has arrived", showKey(c, span(0, 3), putMany(t, c, 0, 600, 1000)))
+	}
+}
