@@ -71,7 +71,7 @@ func (tr *tree) acked(now member.Time, l *link, which wire.Lane, p *piece, kind 
 		if !tr.cfg.Batched && tr.cfg.Congestion.Detoured(l.peer.ID, now) { // probes wait as long
 			tr.cfg.Congestion.OnStreamDelay(now, l.peer.ID, now.Sub(p.sent))
 		}
-		lane.slow = tr.links.pace.isSlow(now.Sub(p.first))
+		lane.slow = tr.links.pace.isSlow(now.Sub(p.first), tr.cfg.Congestion.Shortest(l.peer.ID))
 		tr.links.pace.acked(now, now.Sub(p.first))
 		tr.handouts.settle(now, p, tr.cfg.Congestion.Overall().Mean)
 	}

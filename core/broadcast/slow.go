@@ -15,6 +15,8 @@ const (
 	// A peer is slow if a chunk takes slowTimes as long to it as to the others, and at least slowMin.
 	slowTimes = 3
 	slowMin   = 400 * time.Millisecond
+	// coldTrips is how many round trips a chunk may take on a wide link: three for a new connection, and the rest for TCP's slow start.
+	coldTrips = 8
 	// slowMemory is how long a slow peer is spared from passing chunks on.
 	slowMemory = time.Minute
 )
@@ -35,8 +37,10 @@ func (pc *pace) acked(now member.Time, elapsed time.Duration) {
 // limit returns from which time to its ack a chunk shows that the peer is slow.
 func (pc *pace) limit() time.Duration { return max(slowTimes*pc.mean, slowMin) }
 
-// isSlow reports whether an ack took much longer than the earlier ones. The first one has none to compare with.
-func (pc *pace) isSlow(elapsed time.Duration) bool { return pc.last != 0 && elapsed >= pc.limit() }
+// isSlow reports whether an ack took much longer than the others, and than the length of its route explains.
+func (pc *pace) isSlow(elapsed, roundTrip time.Duration) bool {
+	return elapsed >= max(pc.limit(), coldTrips*roundTrip)
+}
 
 // holdsUp reports whether others wait for a piece, since its receiver has to pass it on.
 func (p *piece) holdsUp() bool {
