@@ -56,7 +56,7 @@ func (l *link) drain() {
 			patience = stopSilence
 			end = l.pool.endOfStop()
 		}
-		_ = l.raw.SetReadDeadline(time.Now().Add(lingerCheck)) // it has worked in hangUp
+		_ = l.raw.SetReadDeadline(time.Now().Add(min(lingerCheck, time.Until(end)))) // it has worked in hangUp
 		switch _, err := l.raw.Read(discard); {
 		case err == nil:
 			heard = time.Now()
