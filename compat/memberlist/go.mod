@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hearsay-gossip/hearsay v0.0.0-20270102142851-61ed976edf27
+	github.com/hearsay-gossip/hearsay v0.0.0-20270102172844-8bd11853a741
 )
 
 require (

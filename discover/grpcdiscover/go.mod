@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20270102142851-61ed976edf27
+	github.com/hearsay-gossip/hearsay v0.0.0-20270102172844-8bd11853a741
 	google.golang.org/grpc v1.63.2
 )
 
