@@ -193,7 +193,7 @@ linters:
           msg: use the generator that was handed in
 
     gomodguard_v2:
-      # each has its line in docs/internals/adr/0005-dependencies.md
+      # each has its line in docs/internals/dependencies.md
       allowed:
         - {module: charm.land/bubbletea/v2}
         - {module: charm.land/lipgloss/v2}

@@ -21,7 +21,8 @@ var (
 	fleetSize = flag.Int("fleet", 10, "how many members it has")
 )
 
-// Two things outlast their cause, by ADR 9: a record of each host that has written, here with its part of the counter,
+// Two things outlast their cause (see docs/internals/design/replication.md):
+// a record of each host that has written, here with its part of the counter,
 // and the last forgotten deletions. These are the bounds of docs/reference/kv.md, in bytes.
 const (
 	hostOnDisk, hostInMemory           = 200, 1000

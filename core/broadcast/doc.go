@@ -15,7 +15,7 @@
 // delivered or reported as missed, unless it was published before this node joined.
 //
 // Broadcasts themselves are not signed. Sessions between members are authenticated, so only a
-// member can forge the broadcasts of another; docs/internals/divergence.md says why that is accepted.
+// member can forge the broadcasts of another; docs/internals/design/security.md says why that is accepted.
 //
 // # Parts
 //
@@ -64,7 +64,7 @@
 // # The tree
 //
 // Each node computes the tree from the members that it knows, so the tree needs no messages of
-// its own, and no repair. docs/internals/adr/0006-delegation.md compares it with eager push and Plumtree.
+// its own, and no repair. docs/internals/design/broadcast.md compares it with eager push and Plumtree.
 //
 // # A broadcast on its way
 //
@@ -77,5 +77,5 @@
 // Where members have zones, each other zone gets one copy, with a span that ends at its border; of a
 // broadcast for one zone the others get only a notice, without the payload. A large
 // broadcast is sent by its origin only once: each chunk goes to another member, with all IDs.
-// docs/internals/adr/0006-delegation.md says what each heuristic for large broadcasts gains.
+// docs/internals/design/broadcast.md says what each heuristic for large broadcasts gains.
 package broadcast

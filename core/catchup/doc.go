@@ -1,5 +1,5 @@
 // Package catchup decides whether a node has its cluster's data: the members, their metadata and the
-// shared facts. Until then an empty answer may be wrong. ADRs 32 and 35 have the reasons.
+// shared facts. Until then an empty answer may be wrong. docs/internals/design/startup.md has the reasons.
 //
 //	state      ready  event                                                           next state
 //	searching  no     found: a ready member has the data that the node needs          syncing

@@ -1,5 +1,5 @@
 // Package census decides which members count, and from that whether this node may be cut off from most
-// of them; see docs/internals/adr/0027-census.md. Other packages read the results, and do not count members themselves.
+// of them; see docs/internals/design/failure-detection.md. Other packages read the results, and do not count members themselves.
 //
 //   - standing.go: the standing of one member;
 //   - census.go: the count of all;

@@ -33,5 +33,5 @@
 //   - roundtrip.go and backoff.go: two formulas, which other packages use too.
 //
 // The first ping of a probe, acks, refutations and rumors have a fixed pace of their own, and never wait for this package. Nor
-// do the first copies of chunks, which go by TCP. docs/internals/adr/0029-congestion.md has the reasons.
+// do the first copies of chunks, which go by TCP. docs/internals/design/congestion.md has the reasons.
 package congestion

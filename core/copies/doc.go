@@ -1,4 +1,4 @@
-// Package copies gets writes of shared facts onto the disks of members. docs/internals/adr/0031-copies-on-disk.md
+// Package copies gets writes of shared facts onto the disks of members. docs/internals/design/writes.md
 // gives the reasons.
 //
 // Writes spread by broadcast, and reach the disks a second later. If an application waits for copies, the [Writer]

@@ -19,8 +19,8 @@
 // In a round, the members find out which writes all of them have seen. Tombstones among these can
 // be forgotten, and so can the records of writes that later ones have replaced. A node that was
 // away gets the dots of such writes without a record of what they did. It then asks a peer which
-// of its own entries are dead, that is, deleted or replaced. docs/internals/adr/0009-shared-facts.md and
-// 0025-no-write-is-undone.md give the reasons.
+// of its own entries are dead, that is, deleted or replaced. docs/internals/design/replication.md
+// gives the reasons.
 //
 // # Parts
 //

@@ -9,7 +9,7 @@ import (
 
 // Each epoch in which a node writes is an origin, and stays open after its end: some member may have
 // a write of it that no other has, for however long. So vectors grow with restarts. To bound that, a
-// writer closes its own oldest epochs; see docs/internals/adr/0025-no-write-is-undone.md.
+// writer closes its own oldest epochs; see docs/internals/design/replication.md.
 //
 // One more origin stands for the closed epochs of a node: its past, with the epoch [wire.PastEpoch].
 // The numbers of its writes are epochs: a node that knows write 5 of a past knows all writes that the

@@ -1,5 +1,5 @@
 // Package freshness keeps the evidence that a node lacks nothing that its peers have; see
-// docs/internals/adr/0023-age-and-paths.md for the promise. It sends nothing. Package evidence compares with
+// docs/internals/design/startup.md for the promise. It sends nothing. Package evidence compares with
 // peers, and tells it the results.
 //
 // Evidence is always as of the time at which this node asked, since an answer may have waited for long.

@@ -13,7 +13,7 @@ import (
 
 // An owner signs each write, and also its state: the list of all entries that it holds after the write. One
 // verification of that stands for those of all entries, and shows that none was left out. See
-// docs/internals/adr/0028-state-signature.md.
+// docs/internals/design/security.md.
 
 // proof is what a replica can show of its state.
 type proof struct {

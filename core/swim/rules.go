@@ -4,7 +4,7 @@ package swim
 // contributes. Nothing but measurements should do so.
 type Rules uint16
 
-// The rules; docs/internals/adr/0010-detector.md has the figures.
+// The rules; docs/internals/design/failure-detection.md has the reasons.
 const (
 	// RuleSchedule probes every member once in each period.
 	RuleSchedule Rules = 1 << iota

@@ -2,7 +2,7 @@
 // (Das, Gupta, Motivala, DSN 2002), with the local health and the nacks of Lifeguard (Dadgar,
 // Phillips, Currey, DSN 2018).
 //
-// It differs from the papers in these points; docs/internals/divergence.md gives the reasons. Witnesses
+// It differs from the papers in these points; docs/internals/design/failure-detection.md gives the reasons. Witnesses
 // decide which members are dead. Each node signs its own record. An accusation counts only for
 // the epoch and incarnation that it names. A member that is reported dead, and was not
 // suspected before, is suspected first. Dead members are contacted again until they are

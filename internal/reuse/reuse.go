@@ -1,5 +1,5 @@
 // Package reuse decides which idle connections are worth keeping, for the real driver and the simulator. See
-// docs/internals/adr/0046-progress-and-reuse.md.
+// docs/internals/design/congestion.md.
 package reuse
 
 import (

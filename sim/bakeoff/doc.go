@@ -10,7 +10,7 @@
 //
 // All three repair alike: digests to two random members, pulls with one open
 // request an event, roots compared on every probe. The two that were not chosen
-// live here only, so that the table of docs/internals/adr/0006-delegation.md can be made
+// live here only, so that the table of docs/internals/design/broadcast.md can be made
 // again: they carry structs where the machine under test carries encoded bytes,
 // and their retransmission timers know the true round trip of each link, which
 // is a favour to them.

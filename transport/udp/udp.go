@@ -2,8 +2,8 @@
 // for streams, on one port number.
 //
 // One system call moves one datagram. Batched calls and segmentation offload
-// were measured and left out; docs/internals/adr/0004-one-packet-per-call.md has the
-// figures. Sending and receiving allocate nothing.
+// were measured and left out; docs/internals/design/broadcast.md has the
+// reasons. Sending and receiving allocate nothing.
 package udp
 
 import (

@@ -1,5 +1,5 @@
 // Package confirm knows which members have the writes of shared facts that this node has made. A caller can
-// wait until readers at all of them see those; docs/internals/adr/0026-answered-means-visible.md has the promise.
+// wait until readers at all of them see those; docs/internals/design/writes.md has the promise.
 //
 // It learns that in three ways, the cheapest first:
 //

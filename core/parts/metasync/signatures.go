@@ -10,7 +10,7 @@ import (
 )
 
 // This file sends and obtains the signatures of whole states; see
-// docs/internals/adr/0028-state-signature.md.
+// docs/internals/design/security.md.
 
 // unsignedStates are the members whose metadata has come without the signature of its state: as a rumor,
 // or from a member that has left entries out. This node asks for the signature until it has it.

@@ -9,7 +9,7 @@ import (
 // Kubernetes lists a pod in DNS about a second after its start. So pods that start together ask for their Service too
 // early, and CoreDNS repeats that answer for 30 s: no such name, or the pods that are gone. Its cache has one entry for
 // each name and type, and SRV records list the same pods. A pod that has not joined therefore asks for these, too, but
-// not before they are likely to be right. See ADR 39.
+// not before they are likely to be right. See docs/internals/design/startup.md.
 var freshQuestions = []struct {
 	after  time.Duration // since the start of the node
 	prefix string
