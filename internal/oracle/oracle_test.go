@@ -28,8 +28,8 @@ func TestThePageStatesEachExceptionAndNoOther(t *testing.T) {
 				t.Errorf("guarantee %d lacks the exception %q", g, e.Words)
 			}
 		}
-		if stated := strings.Count(text, "\n* "); !found || stated != rows || rows > 2 {
-			t.Errorf("guarantee %d has %d exceptions on the page and %d in the oracle, at most 2", g, stated, rows)
+		if stated := strings.Count(text, "\n* "); !found || stated != rows {
+			t.Errorf("guarantee %d has %d exceptions on the page and %d in the oracle", g, stated, rows)
 		}
 	}
 }

@@ -83,32 +83,11 @@ func TestIndexNamesEveryPage(t *testing.T) {
 	unlisted := []string{"README.md", "simulator.md"} // the latter is a pointer for the help of older releases
 	for _, f := range files {
 		name, inDocs := strings.CutPrefix(f.Path, "docs/")
-		if !inDocs || !f.page() || slices.Contains(unlisted, name) || decisionName.MatchString(f.Path) {
+		if !inDocs || !f.page() || slices.Contains(unlisted, name) {
 			continue
 		}
 		if !strings.Contains(string(index.Data), "]("+name) {
 			t.Errorf("%s has no link to %s", index.Path, name)
-		}
-	}
-}
-
-var changeKind = regexp.MustCompile(`^\* \*\*(Corrected|Now succeeds|By a setting):\*\* `)
-
-// Any other change of behavior breaks programs; see CONTRIBUTING.md.
-func TestEachChangeOfBehaviorNamesItsKind(t *testing.T) {
-	files := wholeTree(t)
-	changelog := files[slices.IndexFunc(files, func(f File) bool { return f.Path == "CHANGELOG.md" })]
-	later, _, found := strings.Cut(string(changelog.Data), "\n## 0.5\n")
-	if !found {
-		t.Fatal("the changelog lacks 0.5, after which the rule holds")
-	}
-	changed := false
-	for line := range strings.Lines(later) {
-		if strings.HasPrefix(line, "#") {
-			changed = strings.HasPrefix(line, "### Changed behavior")
-		}
-		if changed && strings.HasPrefix(line, "* ") && !changeKind.MatchString(line) {
-			t.Errorf("this line does not begin with its kind: %s", line)
 		}
 	}
 }

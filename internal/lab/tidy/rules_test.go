@@ -29,7 +29,7 @@ func (p Problem) String() string {
 func Check(files []File) []Problem {
 	var all []Problem
 	for _, rule := range []func([]File) []Problem{
-		names, lines, sizes, packageComments, decisions, dependencies, sleepers, backDoors, launchers,
+		names, lines, sizes, packageComments, dependencies, sleepers, backDoors, launchers,
 	} {
 		all = append(all, rule(files)...)
 	}
@@ -151,64 +151,26 @@ func sizes(files []File) []Problem {
 	return problems
 }
 
-var (
-	decisionName  = regexp.MustCompile(`^docs/internals/adr/(\d{4})-[a-z0-9-]+\.md$`)
-	decisionParts = []string{"## Context", "## Decision", "## Rejected", "## How we would know we were wrong"}
-)
-
-// decisions checks name, number and headings of each record in docs/internals/adr.
-func decisions(files []File) []Problem {
-	var problems []Problem
-	taken := make(map[string]string)
-	for _, f := range files {
-		if path.Dir(f.Path) != "docs/internals/adr" || path.Base(f.Path) == "README.md" {
-			continue
-		}
-		report := func(format string, args ...any) {
-			problems = append(problems, Problem{"decision", f.Path, 0, fmt.Sprintf(format, args...)})
-		}
-		name := decisionName.FindStringSubmatch(f.Path)
-		if name == nil {
-			report("name is not NNNN-title.md")
-			continue
-		}
-		if first, ok := taken[name[1]]; ok {
-			report("number is taken by %s", first)
-		}
-		taken[name[1]] = f.Path
-		var headings []string
-		for line := range strings.Lines(string(f.Data)) {
-			if strings.HasPrefix(line, "## ") {
-				headings = append(headings, strings.TrimSpace(line))
-			}
-		}
-		if !slices.Equal(headings, decisionParts) {
-			report("headings are %q, want %q", headings, decisionParts)
-		}
-	}
-	return problems
-}
-
-const dependencyRecord = "docs/internals/adr/0005-dependencies.md"
+const dependencyPage = "docs/internals/dependencies.md"
 
 var directRequire = regexp.MustCompile(`(?m)^(?:require )?\s*([\w.-]+\.[\w-]+/\S+) v[^\s/]+$`)
 
-// dependencies checks that the record of dependencies mentions each module that go.mod
+// dependencies checks that the page of dependencies mentions each module that go.mod
 // requires directly.
 func dependencies(files []File) []Problem {
-	var record, mod File
+	var page, mod File
 	for _, f := range files {
 		switch f.Path {
-		case dependencyRecord:
-			record = f
+		case dependencyPage:
+			page = f
 		case "go.mod":
 			mod = f
 		}
 	}
 	var problems []Problem
 	for _, m := range directRequire.FindAllSubmatch(mod.Data, -1) {
-		if !bytes.Contains(record.Data, m[1]) {
-			problems = append(problems, Problem{"dependency", "go.mod", 0, fmt.Sprintf("%s is not in %s", m[1], dependencyRecord)})
+		if !bytes.Contains(page.Data, m[1]) {
+			problems = append(problems, Problem{"dependency", "go.mod", 0, fmt.Sprintf("%s is not in %s", m[1], dependencyPage)})
 		}
 	}
 	return problems

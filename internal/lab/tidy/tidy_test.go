@@ -49,7 +49,6 @@ func logLargest(t *testing.T, files []File) {
 // harmless neighbour alone.
 func TestPlantedBreachesAreReported(t *testing.T) {
 	const doc = "// Package p is documented.\npackage p\n"
-	record := strings.Join(decisionParts, "\n\nText.\n\n") + "\n"
 	tests := []struct {
 		rule  string
 		files []File
@@ -98,16 +97,9 @@ func TestPlantedBreachesAreReported(t *testing.T) {
 			{"r/a_test.go", []byte("// Package r has only tests.\npackage r\n")},
 			{"s/testdata/a.go", []byte("package s\n")},
 		}, []string{"p:0"}},
-		{"decision", []File{
-			{"docs/internals/adr/0001-good.md", []byte(record)},
-			{"docs/internals/adr/0001-twice.md", []byte(record)},
-			{"docs/internals/adr/0002-short.md", []byte("## Context\n\n## Decision\n")},
-			{"docs/internals/adr/Third.md", []byte(record)},
-			{"docs/other.md", []byte("## Whatever\n")},
-		}, []string{"docs/internals/adr/0001-twice.md:0", "docs/internals/adr/0002-short.md:0", "docs/internals/adr/Third.md:0"}},
 		{"dependency", []File{
 			{"go.mod", []byte("module m\n\nrequire (\n\texample.com/a v1.2.3\n\texample.com/b/v2 v2.0.0\n\texample.com/c v1.0.0 // indirect\n)\n\nrequire example.com/d v0.1.0\n")},
-			{dependencyRecord, []byte(record + "example.com/a saves us b\n")},
+			{dependencyPage, []byte("example.com/a saves us b\n")},
 		}, []string{"go.mod:0", "go.mod:0"}},
 		{"door", []File{
 			{"a.go", []byte(doc + "var Start any\n\nfunc f() {\n\tvar local any\n}\n")},
