@@ -10,26 +10,42 @@ import (
 	"time"
 )
 
+// pageOnly has, for each guarantee, the exceptions on the page that have no row in [Exceptions]. The simulations
+// either do not produce these situations, or treat them as a precondition of a rule or as a [Leniency].
+var pageOnly = map[int][]string{
+	1:  {"Too few members have a data directory", "The writer was resumed from a memory snapshot"},
+	2:  {"A member starts from an old disk", "Only retired members knew of the value"},
+	7:  {"The cluster holds more than twice the size limit"},
+	9:  {"The network or the CPUs are overloaded"},
+	10: {"A program that embeds a node stops"},
+	11: {"A client keeps writing without waiting", "A member has less than 32 kbit/s"},
+}
+
+// Each exception is a list item below the heading of its guarantee, and begins with its name in bold.
 func TestThePageStatesEachExceptionAndNoOther(t *testing.T) {
 	page, err := os.ReadFile("../../docs/guarantees.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for g := 1; g <= Guarantees; g++ {
-		_, text, found := strings.Cut(string(page), fmt.Sprintf("\n**%d. ", g))
-		text, _, _ = strings.Cut(text, "\n**")
-		rows := 0
+		_, text, found := strings.Cut(string(page), fmt.Sprintf("\n### %d. ", g))
+		if !found {
+			t.Fatalf("the page lacks guarantee %d", g)
+		}
+		text, _, _ = strings.Cut(text, "\n#")
+		names := slices.Clone(pageOnly[g])
 		for _, e := range Exceptions {
-			if e.Guarantee != g {
-				continue
-			}
-			rows++
-			if !strings.Contains(text, "\n* "+e.Words) {
-				t.Errorf("guarantee %d lacks the exception %q", g, e.Words)
+			if e.Guarantee == g {
+				names = append(names, e.Words)
 			}
 		}
-		if stated := strings.Count(text, "\n* "); !found || stated != rows {
-			t.Errorf("guarantee %d has %d exceptions on the page and %d in the oracle", g, stated, rows)
+		for _, name := range names {
+			if !strings.Contains(text, "\n* **"+name) {
+				t.Errorf("guarantee %d lacks the exception %q", g, name)
+			}
+		}
+		if stated := strings.Count(text, "\n* "); stated != len(names) {
+			t.Errorf("guarantee %d has %d exceptions on the page, want only %q", g, stated, names)
 		}
 	}
 }
