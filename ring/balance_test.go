@@ -49,7 +49,7 @@ func shares(r *Ring) []float64 {
 	return arcs
 }
 
-// The figures of docs/internals/adr/0007-own-hash-ring.md: go test ./ring -run Balance -v
+// The figures of the package comment: go test ./ring -run Balance -v
 func TestBalance(t *testing.T) {
 	testsize.Slow(t)
 	for _, tt := range []struct {

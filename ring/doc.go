@@ -36,7 +36,29 @@
 // forgotten with it, since the metadata of dead members is hidden, so a member that joins later
 // could not place it.
 //
+// # Design
+//
+// Nodes learn of members in different orders, and must still compute the same ring. SHA-256
+// therefore places both keys and tokens, and each token depends only on its member's ID and a
+// counter. Consistent hashing with bounded loads would make a key's position depend on the order in
+// which members joined. Rendezvous hashing would have to hash every member for each lookup.
+//
+// More tokens spread the keys more evenly. The table shows the members' shares of the keys on random
+// rings, where 1 is an equal share. The default is 256 tokens. To reproduce the table, run
+// "go test ./ring -run Balance -v"; "go test ./ring -bench ." measures lookups and joins.
+//
+//	members  tokens  rings  standard deviation  largest share  smallest share
+//	      3     256    100                5.0%          1.151           0.872
+//	     10     256    100                6.0%          1.224           0.803
+//	    100     256     20                6.1%          1.199           0.808
+//	     10      16    100               23.6%          1.745           0.430
+//	     10      64    100               12.4%          1.476           0.612
+//	     10    1024     50                2.9%          1.115           0.894
+//
+// The package uses no third-party ring because it needs zones, weights and stand-ins. As of November
+// 2026, the rings of authzed, buraksezer, groupcache, serialx and stathat have no zones. The ring of
+// dskit has zones, but depends on 95 modules.
+//
 // Sources: Karger et al., Consistent hashing and random trees, STOC 1997, section 4; DeCandia et
-// al., Dynamo, SOSP 2007, sections 4.2, 4.3 and 4.6. docs/internals/adr/0007-own-hash-ring.md says why
-// there is no library below it.
+// al., Dynamo, SOSP 2007, sections 4.2, 4.3 and 4.6.
 package ring

@@ -20,6 +20,39 @@
 //   - With a key, and memberlist's protocol off, packets are encrypted with session keys and cannot be
 //     replayed. States and long messages go over TLS 1.3.
 //
+// # Design
+//
+// A canary, a rolling upgrade and a rollback all require old and new nodes to form one cluster. Each
+// node therefore accepts both protocols on one port, and tells them apart by the first byte. New nodes
+// recognize each other by protocol version 200. A bridge between two clusters would be a single point
+// of failure, and two bridges would forward messages in a loop.
+//
+// A node uses hearsay's protocol while that protocol lists every live member, and memberlist's
+// otherwise. It never disables memberlist's protocol by itself, because only the operator knows that
+// there will be no rollback.
+//
+// At any time, one of the two failure detectors is responsible for a member. The other detector takes
+// over only while both agree, so a change of protocol never causes an event. Translating the decisions
+// of one detector for the other would make members flap.
+//
+// What the program observes follows memberlist's rules:
+//
+//   - Each call of GetBroadcasts fills one packet for one member. To broadcast to all members by
+//     default, the package would have to guess which messages are forwarded copies, and wrong guesses
+//     break real programs.
+//   - A join is always a push/pull on one stream, so delegates are called in memberlist's order.
+//   - A member is reported as gone when memberlist's suspicion would end.
+//   - When a partition heals, only the same process is taken back, since another cluster may have
+//     reused its name and address. A new process with a dead member's name and address is taken back
+//     only if it knows nobody but other lost members, and only while memberlist would still gossip to it.
+//
+// A process derives its first incarnation number from the clock, so that rumors about its predecessor
+// do not apply to it. The number wraps around every eight months. If a process restarts after a crash,
+// and the number has wrapped or the clock was set back, its new metadata appears about 6 s late.
+//
+// memberlist's protocol is implemented in this package itself, because a package that is used through
+// the replace directive cannot import its own subpackages.
+//
 // # Inside
 //
 // The package uses the exported API of hearsay and nothing below it. Its decisions are made by code
