@@ -104,7 +104,7 @@ const shutdownWait = 5500 * time.Millisecond
 // Shutdown is the way to stop a node: it leaves the cluster and closes the node. It leaves even if
 // ctx has ended, and takes six seconds at most. Errors are those of [Node.Leave] and [Node.Close].
 func (n *Node) Shutdown(ctx context.Context) error {
-	n.driver.StopBy(time.Now().Add(shutdownWait))
+	driverOf(n).StopBy(time.Now().Add(shutdownWait))
 	_, err := n.Leave(context.WithoutCancel(ctx))
 	return errors.Join(err, n.Close())
 }

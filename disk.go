@@ -82,11 +82,11 @@ func openDisk(dir *datadir.Dir, cfg *Config, log *slog.Logger) (_ *disk, err err
 
 // start begins to save the node. It must be called before the node's facts can change.
 func (d *disk) start(n *Node) {
-	n.driver.Read(func(l *driver.Loop) {
+	driverOf(n).Read(func(l *driver.Loop) {
 		l.Machine.SharedChanges() // the directory has all up to here
 		l.OnFacts = d.dir.Facts.Touch
 	})
-	d.caughtUp.Store(new(n.driver.Loading().Saved))
+	d.caughtUp.Store(new(driverOf(n).Loading().Saved))
 	d.dir.Run(func() datadir.State { return d.collect(n) }, func(whole bool) (changes, all iter.Seq[[]byte]) {
 		changes, all = n.exportChanges(whole)
 		d.saveUnloaded(n)
@@ -135,7 +135,7 @@ func (d *disk) saveFacts(ctx context.Context) error { return d.dir.Watch.Await(c
 func (d *disk) saveUnloaded(n *Node) {
 	d.saving.Lock()
 	defer d.saving.Unlock()
-	saved := n.driver.Loading().Saved
+	saved := driverOf(n).Loading().Saved
 	if saved.State == catchup.Loaded || d.flushed != nil && *d.flushed == saved {
 		return
 	}
@@ -149,7 +149,7 @@ func (d *disk) saveUnloaded(n *Node) {
 func (d *disk) noteUnloaded(n *Node) {
 	d.saving.Lock()
 	defer d.saving.Unlock()
-	if saved := n.driver.Loading().Saved; saved.State != catchup.Loaded {
+	if saved := driverOf(n).Loading().Saved; saved.State != catchup.Loaded {
 		d.caughtUp.Store(&saved)
 		d.flushed = nil
 		d.dir.State.Touch()
@@ -159,7 +159,7 @@ func (d *disk) noteUnloaded(n *Node) {
 // followLoading saves each change of how far the node has got, until it has ended.
 func (d *disk) followLoading(n *Node) {
 	for {
-		s := n.driver.Loading()
+		s := driverOf(n).Loading()
 		var retry <-chan time.Time
 		if s.Saved.State != catchup.Loaded {
 			d.noteUnloaded(n)
@@ -168,7 +168,7 @@ func (d *disk) followLoading(n *Node) {
 		}
 		if s.AwaitsDisk {
 			_ = d.dir.State.Flush(context.Background()) // a failure is logged, and must not hold up the other nodes
-			n.driver.FoundingSaved()
+			driverOf(n).FoundingSaved()
 		}
 		if s.Ended {
 			return
@@ -190,7 +190,7 @@ func (d *disk) saveLoaded(n *Node, saved catchup.Saved) bool {
 	}
 	d.saving.Lock()
 	defer d.saving.Unlock()
-	if n.driver.Loading().Saved != saved { // it has met another cluster since
+	if driverOf(n).Loading().Saved != saved { // it has met another cluster since
 		return true
 	}
 	d.caughtUp.Store(&saved)
@@ -207,7 +207,7 @@ func (d *disk) saveLoaded(n *Node, saved catchup.Saved) bool {
 func (d *disk) close(n *Node) error {
 	d.closed.Do(func() {
 		d.watching.Wait()
-		n.driver.Read(func(l *driver.Loop) { d.dir.SaveVerified(l.Verified()) })
+		driverOf(n).Read(func(l *driver.Loop) { d.dir.SaveVerified(l.Verified()) })
 		d.err = d.dir.Close(n.ExportHeard())
 	})
 	return d.err
@@ -215,7 +215,7 @@ func (d *disk) close(n *Node) error {
 
 // exportChanges is a [datadir.Export].
 func (n *Node) exportChanges(whole bool) (changes, all iter.Seq[[]byte]) {
-	ok := n.driver.Read(func(l *driver.Loop) {
+	ok := driverOf(n).Read(func(l *driver.Loop) {
 		if changes = l.Machine.SharedChanges(); whole || changes == nil {
 			state := l.Machine.SharedState()
 			all = state.Records()
@@ -243,7 +243,7 @@ func (d *disk) collect(n *Node) datadir.State {
 	// The node's epoch may be later than the saved one: it begins a new epoch when it receives its
 	// own record from an epoch that this disk does not remember.
 	s := datadir.State{Epoch: max(d.dir.Kept.Epoch, member.Epoch(n.Self().Epoch)), CatchUp: d.caughtUp.Load()}
-	if saved := n.driver.Loading().Saved; saved.State != catchup.Loaded { // so that it is saved with the first peer
+	if saved := driverOf(n).Loading().Saved; saved.State != catchup.Loaded { // so that it is saved with the first peer
 		s.CatchUp = &saved
 	}
 	if d.dir.KeepsMeta != nil {
@@ -253,8 +253,8 @@ func (d *disk) collect(n *Node) datadir.State {
 			}
 		}
 	}
-	fresh, apart := n.Freshness(), n.driver.Apart()
-	refused := errors.Is(n.driver.Loading().Err, catchup.ErrRefused)
+	fresh, apart := n.Freshness(), driverOf(n).Apart()
+	refused := errors.Is(driverOf(n).Loading().Err, catchup.ErrRefused)
 	for _, m := range n.Members() {
 		if apart && slices.Contains(fresh.Missing, m.ID) {
 			m.State = member.Suspect // so that the node still expects it after a restart

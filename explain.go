@@ -74,7 +74,7 @@ func (n *Node) Explain(nameOrID string) (Explanation, error) {
 	var x Explanation
 	id, known := n.find(nameOrID)
 	if known {
-		n.driver.Read(func(l *driver.Loop) { x, known = l.Lens.Explain(&l.Journal, id) })
+		driverOf(n).Read(func(l *driver.Loop) { x, known = l.Lens.Explain(&l.Journal, id) })
 	}
 	if !known {
 		return x, fmt.Errorf("explain %q: %w", nameOrID, ErrUnknownMember)
@@ -87,7 +87,7 @@ func (n *Node) Explain(nameOrID string) (Explanation, error) {
 // in each probe period, so a result may be as many periods old as there are members. Members
 // that have left, or were never probed, are missing.
 func (n *Node) Reach() (all map[member.NodeID]Reach) {
-	n.driver.Read(func(l *driver.Loop) { all = l.Lens.Reach(&l.Journal) })
+	driverOf(n).Read(func(l *driver.Loop) { all = l.Lens.Reach(&l.Journal) })
 	return all
 }
 

@@ -339,7 +339,7 @@ const (
 
 // Facts returns the shared facts whose keys begin with a prefix and a slash, or all of them if
 // the prefix is empty.
-func (n *Node) Facts(prefix string) Facts { return view.FactsOf(n.driver.Facts(), prefix) }
+func (n *Node) Facts(prefix string) Facts { return view.FactsOf(driverOf(n).Facts(), prefix) }
 
 // ExportFacts is for programs that store the state of a node themselves, without [Config.DataDir].
 // It returns the shared facts that this node knows, deletions included, for
@@ -348,6 +348,6 @@ func (n *Node) Facts(prefix string) Facts { return view.FactsOf(n.driver.Facts()
 // the records are made while the sequence is read. Keep them in their order, apart or concatenated.
 func (n *Node) ExportFacts() iter.Seq[[]byte] {
 	var state facts.State
-	n.driver.Read(func(l *driver.Loop) { state = l.Machine.SharedState() })
+	driverOf(n).Read(func(l *driver.Loop) { state = l.Machine.SharedState() })
 	return state.Records()
 }

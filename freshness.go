@@ -75,12 +75,12 @@ const (
 
 // Freshness says how old the metadata and the shared facts of this node may be. It takes no lock,
 // so it may be called for each request.
-func (n *Node) Freshness() Freshness { return n.driver.Freshness() }
+func (n *Node) Freshness() Freshness { return driverOf(n).Freshness() }
 
 // BrokenPaths is for diagnostic tools, such as the agent's list of problems.
 // It returns what does not work between this node and live members. A fault of UDP shows
 // within seconds. So does one of TCP when a stream is needed; see docs/reference/membership.md for idle nodes.
 func (n *Node) BrokenPaths() (broken []BrokenPath) {
-	n.driver.Read(func(l *driver.Loop) { broken = l.Lens.BrokenPaths() })
+	driverOf(n).Read(func(l *driver.Loop) { broken = l.Lens.BrokenPaths() })
 	return broken
 }

@@ -19,8 +19,8 @@ func (inside) Start(ctx context.Context, cfg Config, dir *datadir.Dir) (*Node, e
 	return start(ctx, cfg, dir)
 }
 
-// Driver is only for the tests in apitest.
-func (inside) Driver(n *Node) *driver.Driver { return n.driver }
+// Driver returns the *driver.Driver of a node. It is only for the tests in apitest.
+func (inside) Driver(n *Node) any { return n.opaque }
 
 func (inside) SavedPeers(n *Node) []datadir.Peer {
 	if n.disk == nil {
@@ -34,7 +34,7 @@ func (inside) WaitCopies(ctx context.Context, n *Node, dot Dot, members int) (sh
 }
 
 func (inside) WriteMeta(ctx context.Context, m *Meta, writes []driver.MetaWrite) error {
-	return wrap("metadata", m.node.driver.WriteMeta(ctx, writes))
+	return wrap("metadata", driverOf(m.node).WriteMeta(ctx, writes))
 }
 
 func (inside) AwaitInput(ctx context.Context, node interface{ Self() Member }) {
@@ -43,4 +43,4 @@ func (inside) AwaitInput(ctx context.Context, node interface{ Self() Member }) {
 	}
 }
 
-func (n *Node) awaitInput(ctx context.Context) { n.driver.AwaitInput(ctx) }
+func (n *Node) awaitInput(ctx context.Context) { driverOf(n).AwaitInput(ctx) }

@@ -32,8 +32,8 @@ import (
 // is already syncing, if its store has refused a write of a member since the start, or if the contact's release is too old to tell its state.
 func (n *Node) Join(ctx context.Context, addrs ...string) (int, error) {
 	contacts, errs := n.resolve(ctx, addrs)
-	wasLoaded := n.driver.Loading().Err == nil
-	joined, failed, err := n.driver.Join(ctx, contacts)
+	wasLoaded := driverOf(n).Loading().Err == nil
+	joined, failed, err := driverOf(n).Join(ctx, contacts)
 	if wasLoaded && joined > 0 {
 		n.awaitSmallSync(ctx)
 	}
@@ -82,19 +82,19 @@ func (n *Node) resolve(ctx context.Context, addrs []string) ([]netip.AddrPort, [
 // reason why the seeds did not let the node join, if that is known.
 func (n *Node) WaitJoined(ctx context.Context) error {
 	select {
-	case <-n.driver.Joined():
+	case <-driverOf(n).Joined():
 		return nil
 	default:
 	}
 	select {
-	case <-n.driver.Joined():
+	case <-driverOf(n).Joined():
 		return nil
 	case <-n.Done():
 		return fmt.Errorf("wait for the cluster: %w", ErrClosed)
 	case <-ctx.Done():
 	}
 	var cause error
-	n.driver.Read(func(l *driver.Loop) { cause = l.SeedError() })
+	driverOf(n).Read(func(l *driver.Loop) { cause = l.SeedError() })
 	if cause != nil {
 		return fmt.Errorf("wait for the cluster: %w: %w: %w", ctx.Err(), ErrAlone, cause)
 	}
@@ -126,7 +126,7 @@ type Candidate = view.Candidate
 // Members that the rule refuses now are no longer listed when Reconsider returns, unless the
 // rule is slow. Nodes that it refused before are asked to introduce themselves again.
 func (n *Node) Reconsider(ctx context.Context) error {
-	err := n.driver.Do(ctx, func(l *driver.Loop) {
+	err := driverOf(n).Do(ctx, func(l *driver.Loop) {
 		l.Step(&core.Reconsider{})
 		l.PublishMembers()
 	})

@@ -30,7 +30,7 @@ type LeaveReport struct {
 // Before that it waits in the same way, for up to 2.5 s, until
 // others have taken over its broadcasts.
 func (n *Node) Leave(ctx context.Context) (LeaveReport, error) {
-	asked, acked, err := n.driver.Leave(ctx)
+	asked, acked, err := driverOf(n).Leave(ctx)
 	return LeaveReport{Asked: asked, Acked: acked}, wrap("leave", err)
 }
 
@@ -39,7 +39,7 @@ func (n *Node) Leave(ctx context.Context) (LeaveReport, error) {
 // comes back by itself. Errors are [ErrUnknownMember] and [ErrNotDead].
 func (n *Node) Retire(ctx context.Context, nameOrID string) error {
 	var retired error
-	if err := n.driver.Do(ctx, func(l *driver.Loop) { retired = l.Retire(nameOrID) }); err != nil {
+	if err := driverOf(n).Do(ctx, func(l *driver.Loop) { retired = l.Retire(nameOrID) }); err != nil {
 		retired = err
 	}
 	if retired != nil {

@@ -28,9 +28,9 @@ import (
 // A loaded node loads again only if it is alone and meets a cluster, or if its cluster meets a larger one; see [Node.WaitUnloaded].
 func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
 	return func(yield func(error) bool) {
-		s := n.driver.Loading()
+		s := driverOf(n).Loading()
 		for yield(s.Err) && !s.Settled && !s.Ended {
-			for was := s.Err; s.Err == was && !s.Settled && !s.Ended; s = n.driver.Loading() { //nolint:errorlint // they are plain values
+			for was := s.Err; s.Err == was && !s.Settled && !s.Ended; s = driverOf(n).Loading() { //nolint:errorlint // they are plain values
 				select {
 				case <-s.Replaced:
 				case <-ctx.Done():
@@ -50,7 +50,7 @@ func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
 //
 // A node that has started alone is not ready while it syncs from a cluster that it meets later. Nor are the members of a
 // cluster that meets a larger one, for as long as that answers.
-func (n *Node) Ready() error { return n.readiness(n.driver.Loading().Err) }
+func (n *Node) Ready() error { return n.readiness(driverOf(n).Loading().Err) }
 
 // WaitReady waits until [Node.Ready] returns nil, and the node has the data of the members that it has joined by
 // [Node.Join]. Before that, members, their metadata and shared facts may be missing.
@@ -63,7 +63,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 		return nil
 	}
 	if errors.Is(err, ErrAlone) {
-		n.driver.Read(func(l *driver.Loop) { err = errors.Join(err, l.SeedError()) })
+		driverOf(n).Read(func(l *driver.Loop) { err = errors.Join(err, l.SeedError()) })
 	}
 	return fmt.Errorf("wait for the initial sync: %w", errors.Join(ctx.Err(), err))
 }
@@ -71,7 +71,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 // awaitData is WaitReady. It returns the last reason to wait.
 func (n *Node) awaitData(ctx context.Context) error {
 	for {
-		s := n.driver.Loading()
+		s := driverOf(n).Loading()
 		err := n.readiness(s.Err)
 		if s.Ended || (err == nil && !s.Joining) {
 			return err
@@ -89,7 +89,7 @@ func (n *Node) readiness(unloaded error) error {
 	switch {
 	case unloaded == nil || errors.Is(unloaded, catchup.ErrNoName):
 		return nil
-	case errors.Is(unloaded, catchup.ErrPeers) && !n.driver.Ready():
+	case errors.Is(unloaded, catchup.ErrPeers) && !driverOf(n).Ready():
 		return ErrAlone
 	}
 	return unloaded
@@ -98,7 +98,7 @@ func (n *Node) readiness(unloaded error) error {
 // WaitUnloaded waits until the node is not loaded, as when it has met a larger cluster with the same ring key. [Node.Loading]
 // then follows the new sync. It returns false if ctx ends first, or the node leaves or is closed.
 func (n *Node) WaitUnloaded(ctx context.Context) bool {
-	for s := n.driver.Loading(); !s.Ended; s = n.driver.Loading() {
+	for s := driverOf(n).Loading(); !s.Ended; s = driverOf(n).Loading() {
 		if s.Err != nil {
 			return true
 		}
@@ -120,5 +120,5 @@ var ErrSyncing = driver.ErrSyncing
 //
 // Errors: [ErrSyncing], [ErrLeft], [ErrClosed].
 func (n *Node) Bootstrap(ctx context.Context) error {
-	return wrap("bootstrap", n.driver.Write(ctx, (*driver.Loop).Bootstrap))
+	return wrap("bootstrap", driverOf(n).Write(ctx, (*driver.Loop).Bootstrap))
 }

@@ -89,20 +89,20 @@ func (n *Node) LiveMembers() []Member { return n.Discovery().Members() }
 // Members that are dead or have left stay listed until they are forgotten; [Node.LiveMembers]
 // leaves them out. The slice is shared by all callers and must not be changed. Members takes no
 // lock, and works after Close.
-func (n *Node) Members() []Member { return n.driver.Members().Members() }
+func (n *Node) Members() []Member { return driverOf(n).Members().Members() }
 
 // Self returns this node as a member.
-func (n *Node) Self() Member { return n.driver.Members().Self() }
+func (n *Node) Self() Member { return driverOf(n).Members().Self() }
 
 // Lookup returns the member that has a name. If several have claimed it, that is the one that
 // holds it now, or else the last one that did.
 func (n *Node) Lookup(name string) (Member, bool) {
-	return n.driver.Members().Lookup(name)
+	return driverOf(n).Members().Lookup(name)
 }
 
 // LookupID returns a member by its ID.
 func (n *Node) LookupID(id member.NodeID) (Member, bool) {
-	return n.driver.Members().LookupID(id)
+	return driverOf(n).Members().LookupID(id)
 }
 
 // Discovery lists the members for programs that look for somebody to talk to, or that place
@@ -125,7 +125,7 @@ func (n *Node) Discovery() *Discovery { return &Discovery{n} }
 
 // Members returns the members to talk to, this node first. The slice is shared and must not be
 // changed.
-func (d *Discovery) Members() []Member { return d.node.driver.Members().Discovered() }
+func (d *Discovery) Members() []Member { return driverOf(d.node).Members().Discovered() }
 
 // LookupID returns a member by its ID; false if it is not one to talk to.
 func (d *Discovery) LookupID(id member.NodeID) (Member, bool) {
@@ -140,7 +140,7 @@ func (d *Discovery) LookupID(id member.NodeID) (Member, bool) {
 // MetaOf returns a copy of what a member publishes, or of what it published when it was last
 // heard of. It is nil if the member is not one to talk to.
 func (d *Discovery) MetaOf(id member.NodeID) (all map[string][]byte) {
-	d.node.driver.Read(func(l *driver.Loop) {
+	driverOf(d.node).Read(func(l *driver.Loop) {
 		if m, known := l.Lens.Lookup(id); known {
 			if _, shown := m.Discovered(); shown {
 				all = l.MetaOf(id)
@@ -164,7 +164,7 @@ func (d *Discovery) Held() int {
 // LastMetaOf returns a copy of what a member publishes, or of what it published when it was last
 // heard of, also if it is dead. It is nil if the member is unknown or has left.
 func (n *Node) LastMetaOf(id member.NodeID) (all map[string][]byte) {
-	n.driver.Read(func(l *driver.Loop) {
+	driverOf(n).Read(func(l *driver.Loop) {
 		if v, known := l.Machine.Lookup(id); known && v.Claim.State != member.Left {
 			all = l.MetaOf(id)
 		}
@@ -197,7 +197,7 @@ type Coordinate = view.Coordinate
 // Use it to prefer members that are near. It does not say whether a member can be reached, and
 // differences of a few milliseconds mean nothing.
 func (n *Node) RTT(a, b member.NodeID) (rtt time.Duration, known bool) {
-	n.driver.Read(func(l *driver.Loop) { rtt, known = l.Machine.RTT(a, b) })
+	driverOf(n).Read(func(l *driver.Loop) { rtt, known = l.Machine.RTT(a, b) })
 	return rtt, known
 }
 
@@ -205,6 +205,6 @@ func (n *Node) RTT(a, b member.NodeID) (rtt time.Duration, known bool) {
 // It returns the coordinates of the live members that have sent one. To order many
 // members by distance, compare these by [view.Coordinate.RTT], which does not ask the node each time.
 func (n *Node) Coordinates() (all map[member.NodeID]Coordinate) {
-	n.driver.Read(func(l *driver.Loop) { all = l.Lens.Coordinates() })
+	driverOf(n).Read(func(l *driver.Loop) { all = l.Lens.Coordinates() })
 	return all
 }

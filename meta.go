@@ -38,7 +38,7 @@ func (m *Meta) Delete(ctx context.Context, key string) error {
 
 // write steps the machine with an input that sets or deletes a key. refused is the error in that input.
 func (m *Meta) write(ctx context.Context, key string, in core.Input, refused *error) error {
-	return wrap("metadata", m.node.driver.Write(ctx, func(l *driver.Loop) error {
+	return wrap("metadata", driverOf(m.node).Write(ctx, func(l *driver.Loop) error {
 		l.Step(in)
 		if key == broadcast.ZoneKey { // it is also shown as Member.Zone
 			l.PublishMembers()
@@ -54,7 +54,7 @@ func (m *Meta) CompareAndSwap(_ context.Context, key string, _, _ []byte) error 
 
 // Get returns a copy of the value of a key of this node.
 func (m *Meta) Get(key string) (value []byte, ok bool) {
-	m.node.driver.Read(func(l *driver.Loop) {
+	driverOf(m.node).Read(func(l *driver.Loop) {
 		if shared, found := l.Machine.Meta(m.node.id, key); found {
 			value, ok = slices.Clone(shared), true
 		}
@@ -71,7 +71,7 @@ func (m *Meta) Get(key string) (value []byte, ok bool) {
 func (m *Meta) All() iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		var all map[string][]byte
-		m.node.driver.Read(func(l *driver.Loop) { all = l.MetaOf(m.node.id) })
+		driverOf(m.node).Read(func(l *driver.Loop) { all = l.MetaOf(m.node.id) })
 		for _, key := range slices.Sorted(maps.Keys(all)) {
 			if !yield(key, all[key]) {
 				return
@@ -83,7 +83,7 @@ func (m *Meta) All() iter.Seq2[string, []byte] {
 // MetaOf returns a copy of what a member publishes; nil if it is unknown, dead
 // or has left, empty if it publishes nothing.
 func (n *Node) MetaOf(id member.NodeID) (all map[string][]byte) {
-	n.driver.Read(func(l *driver.Loop) {
+	driverOf(n).Read(func(l *driver.Loop) {
 		if v, known := l.Machine.Lookup(id); known && !v.Claim.State.Gone() {
 			all = l.MetaOf(id)
 		}
@@ -95,7 +95,7 @@ func (n *Node) MetaOf(id member.NodeID) (all map[string][]byte) {
 // It returns copies of the values that live members publish under one key, this node included.
 func (n *Node) MetaByMember(key string) map[member.NodeID][]byte {
 	members, values := n.Members(), make(map[member.NodeID][]byte)
-	n.driver.Read(func(l *driver.Loop) {
+	driverOf(n).Read(func(l *driver.Loop) {
 		for i := range members {
 			if value, found := l.Machine.Meta(members[i].ID, key); found && members[i].Live() {
 				values[members[i].ID] = slices.Clone(value)

@@ -69,7 +69,7 @@ type (
 // knows. If it says that a member had the same facts ([MemberLag].InStep), later reads find them.
 func (n *Node) Lag() Lag {
 	var lag Lag
-	n.driver.Read(func(l *driver.Loop) {
+	driverOf(n).Read(func(l *driver.Loop) {
 		l.PublishFacts()
 		lag = l.Lens.Lag(l.Now())
 	})
@@ -83,7 +83,7 @@ const Everybody = 0
 // shared facts. It returns 0 for a write that this node has not made in its present epoch.
 func (n *Node) Replicated(dot Dot) int {
 	count := 0
-	n.driver.Read(func(l *driver.Loop) { count = l.Machine.Covered(wireDot(dot)) })
+	driverOf(n).Read(func(l *driver.Loop) { count = l.Machine.Covered(wireDot(dot)) })
 	return count
 }
 
@@ -92,7 +92,7 @@ func (n *Node) Replicated(dot Dot) int {
 // later one. It returns 0 for a write that this node has not made in its present epoch.
 func (n *Node) Saved(dot Dot) int {
 	count := 0
-	n.driver.Read(func(l *driver.Loop) { count = l.Machine.SavedOn(wireDot(dot)) })
+	driverOf(n).Read(func(l *driver.Loop) { count = l.Machine.SavedOn(wireDot(dot)) })
 	return count
 }
 
@@ -122,7 +122,7 @@ func (n *Node) waitCopies(ctx context.Context, dot Dot, members int) (shown, dis
 	if dot == (Dot{}) {
 		return 0, 0, nil
 	}
-	shown, disks, err = n.driver.WaitReplicated(ctx, wireDot(dot), max(members, Everybody))
+	shown, disks, err = driverOf(n).WaitReplicated(ctx, wireDot(dot), max(members, Everybody))
 	if err != nil {
 		return 0, 0, fmt.Errorf("wait for write %s: %w", dot, err)
 	}

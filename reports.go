@@ -44,7 +44,7 @@ const ContextMax = view.ContextMax
 // Report never waits and never fails. The node adds up the reports on a member and passes them
 // on ten times a second at most.
 func (n *Node) Report(peer member.NodeID, outcome Outcome, context string) {
-	if !n.driver.Reports.Add(peer, outcome, context) {
-		n.driver.Drops.Add(drops.Report)
+	if !driverOf(n).Reports.Add(peer, outcome, context) {
+		driverOf(n).Drops.Add(drops.Report)
 	}
 }

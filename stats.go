@@ -216,7 +216,7 @@ func (h *Histogram) observe(elapsed time.Duration) {
 // after Close. If the node has stopped because of a panic, only the numbers for traffic and
 // members are set.
 func (n *Node) Stats() Stats {
-	datagrams, frames := n.driver.Traffic()
+	datagrams, frames := driverOf(n).Traffic()
 	s := Stats{
 		DatagramsSent: datagrams.Sent, DatagramsReceived: datagrams.Received,
 		DatagramBytesSent: datagrams.SentBytes, DatagramBytesReceived: datagrams.ReceivedBytes,
@@ -224,21 +224,21 @@ func (n *Node) Stats() Stats {
 		StreamBytesSent: frames.BytesSent, StreamBytesReceived: frames.BytesReceived,
 		StreamsOpened: frames.Opened, StreamsOpen: frames.Open,
 	}
-	n.driver.Read(func(l *driver.Loop) {
+	driverOf(n).Read(func(l *driver.Loop) {
 		l.PublishFacts()
-		s.fill(l)
+		fillStats(&s, l)
 		s.ProbeRTT = n.probeRTT
 	})
-	members := n.driver.Members()
+	members := driverOf(n).Members()
 	count := members.Count()
 	s.Alive, s.Suspect, s.Dead, s.Left = count.Alive, count.Suspect, count.Dead, count.Left
 	s.Unreachable, s.Flapping, s.Degraded = count.Unreachable, count.Flapping, count.Degraded
-	s.SnapshotAge = n.driver.Age(members)
+	s.SnapshotAge = driverOf(n).Age(members)
 	return s
 }
 
-// fill sets the numbers that only the loop of the driver may read.
-func (s *Stats) fill(l *driver.Loop) {
+// fillStats sets the numbers that only the loop of the driver may read.
+func fillStats(s *Stats, l *driver.Loop) {
 	m, c := l.Machine, l.Counts()
 	s.Health, s.HotRumors, s.Root, s.Twin = m.Health(), m.Hot(), m.Root(), l.Twin()
 	s.Held, s.Missing, s.Deaf = l.Lens.Guard.Held(), l.Lens.Guard.Lost(), m.Deaf(l.Now())
