@@ -12,10 +12,10 @@ type Datacenters struct {
 }
 
 var (
-	linksUp        = desc("links_up", "Gateways of this cluster whose link to a datacenter is up; 0 if that is unreachable.", "datacenter")
-	linksDown      = desc("links_down", "Gateways of this cluster whose link to a datacenter is not up, including dead ones.", "datacenter")
+	linksUp        = desc("links_up", "Gateways of this cluster that have a working link to a datacenter; 0 if the datacenter is unreachable.", "datacenter")
+	linksDown      = desc("links_down", "Gateways of this cluster that have no working link to a datacenter, including dead gateways.", "datacenter")
 	linkRTT        = desc("link_rtt_seconds", "Round-trip time of the fastest link to a datacenter.", "datacenter")
-	linkRequests   = desc("link_requests_total", "Requests that this gateway has sent to a datacenter, without probes.", "datacenter")
+	linkRequests   = desc("link_requests_total", "Requests that this gateway has sent to a datacenter, excluding probes.", "datacenter")
 	gatewayRefused = desc("gateway_refused_total", "Handshakes and requests that this gateway has refused.")
 )
 

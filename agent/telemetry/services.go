@@ -15,9 +15,9 @@ import (
 const servicesMax = 100
 
 var (
-	serviceInstances = desc("service_instances", "Instances of a service in the cluster, by status; a last resort is critical, and so is one on a dead member. "+
-		"At most 100 services have it, the least healthy ones first.", "service", "status")
-	serviceTotals = desc("services", "Services in the cluster, by the status of their best instance.", "status")
+	serviceInstances = desc("service_instances", "Instances of a service in the cluster, by status. Last-resort instances and instances on dead members count as critical. "+
+		"Only the 100 least healthy services are reported.", "service", "status")
+	serviceTotals = desc("services", "Services in the cluster, by the status of their healthiest instance.", "status")
 )
 
 var statuses = []catalog.Status{catalog.Passing, catalog.Warning, catalog.Critical}

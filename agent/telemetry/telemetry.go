@@ -139,12 +139,12 @@ func desc(name, help string, labels ...string) metric {
 }
 
 var (
-	buildInfo   = desc("build_info", "Always 1; the labels say which program runs.", "version", "go")
-	clusterInfo = desc("cluster_info", "Always 1; the labels say which cluster, and whether its traffic is encrypted.", "cluster", "sealed")
+	buildInfo   = desc("build_info", "Always 1; the labels identify the build.", "version", "go")
+	clusterInfo = desc("cluster_info", "Always 1; the labels identify the cluster and show whether its traffic is encrypted.", "cluster", "sealed")
 	agentInfo   = desc("agent_info", "Always 1; the labels name the cluster, its datacenter, and this node.", "cluster_id", "dc", "member")
-	culprit     = desc("member_problem", "1 for a member that is down, or is the cause of a broken path of this node.", "member", "code")
+	culprit     = desc("member_problem", "1 for each member that is down, or is the cause of a broken network path from this node.", "member", "code")
 	problem     = desc("problem", "1 while the agent has the problem with this code; hearsay info shows its cause and its remedy.", "code", "severity")
-	dataAge     = desc("data_age_seconds", "Time since this node last had evidence that it lacked nothing that its peers had; 0 while it is current.")
+	dataAge     = desc("data_age_seconds", "Time since this node was last known to be up to date with its peers; 0 while it is current.")
 	members     = desc("members", "Members that this node knows, including itself.", "state")
 	replaced    = desc("members_replaced", "Dead members whose name another member has taken.")
 
@@ -153,28 +153,28 @@ var (
 	packetsDropped = desc("packets_dropped_total", "Packets, frames and messages dropped, including those that slow subscribers lost.", "reason")
 
 	probeRTT = desc("probe_rtt_seconds", "Round-trip times of direct probes.")
-	reports  = desc("reports_total", "Reports of applications about members; reports that were combined count once.", "outcome")
+	reports  = desc("reports_total", "Request outcomes that applications reported about members; merged reports count once.", "outcome")
 
-	copies         = desc("events_relays_sent_total", "Copies of messages passed on, for the first time or again.", "reason")
+	copies         = desc("events_relays_sent_total", "Copies of messages that this node forwarded or retransmitted.", "reason")
 	messageBytes   = desc("events_sent_bytes_total", "Bytes sent for messages before encryption, by purpose.", "part")
-	messageLatency = desc("events_receipt_seconds", "Time until a message of this node had reached all members.")
+	messageLatency = desc("events_receipt_seconds", "Time for a message sent by this node to reach all members.")
 
-	sharedSpread = desc("shared_facts_spread_seconds", "Time until all members were known to have a write of shared facts by this node.")
+	sharedSpread = desc("shared_facts_spread_seconds", "Time until a KV write made on this node was known to have reached all members.")
 
-	httpAnswers = desc("http_answers_total", "Requests answered, by class of status.", "class")
-	httpStreams = desc("http_streams_open", "Streams of events, messages, queries or answers open now.")
+	httpAnswers = desc("http_answers_total", "HTTP responses, by status class.", "class")
+	httpStreams = desc("http_streams_open", "Open HTTP streams of events, messages, queries or answers.")
 	httpRefused = desc("http_refused_total", "Connections and blocking queries that were refused, since too many were open, no file descriptor was left, or the TLS handshake failed.", "reason")
-	tlsExpiry   = desc("tls_certificate_expiry_seconds", "Time until the first certificate in the file of a setting expires; negative afterwards.", "setting")
-	tlsLifetime = desc("tls_certificate_lifetime_seconds", "Whole period of validity of that certificate.", "setting")
+	tlsExpiry   = desc("tls_certificate_expiry_seconds", "Time until the earliest certificate expiry in a setting's file; negative once that certificate has expired.", "setting")
+	tlsLifetime = desc("tls_certificate_lifetime_seconds", "Total validity period of the certificate that expires first in a setting's file.", "setting")
 
 	heldInstances = desc("service_instances_held", "Instances that are offered as a last resort, since no instance of their service is usable.")
 	checks        = desc("checks", "Health checks of this agent, by status.", "status")
-	dnsQueries    = desc("dns_queries_total", "Queries over DNS, by type of record.", "type")
-	dnsAnswers    = desc("dns_answers_total", "Answers over DNS, by code.", "code")
-	dnsTruncated  = desc("dns_truncated_total", "Answers over DNS that were truncated to fit into a packet.")
-	dnsRefused    = desc("dns_connections_refused_total", "Connections for DNS over TCP that were closed, since too many were open.")
-	ringKeys      = desc("ring_keys", "Ring keys that the node accepts: more than one while a key is replaced.")
-	ringKeyAge    = desc("ring_key_age_seconds", "Age of the ring key with which the node encrypts, as far as it knows.")
+	dnsQueries    = desc("dns_queries_total", "DNS queries, by record type.", "type")
+	dnsAnswers    = desc("dns_answers_total", "DNS responses, by response code.", "code")
+	dnsTruncated  = desc("dns_truncated_total", "DNS responses that were truncated to fit into a packet.")
+	dnsRefused    = desc("dns_connections_refused_total", "DNS connections over TCP that were refused because too many were open.")
+	ringKeys      = desc("ring_keys", "Gossip encryption keys that the node accepts; more than one during a rotation.")
+	ringKeyAge    = desc("ring_key_age_seconds", "Age of the primary gossip encryption key, as far as this node knows.")
 
 	stateSaves    = desc("state_saves_total", "Times that the state was saved to the data directory.")
 	stateFailures = desc("state_save_failures_total", "Times that the state could not be saved.")
@@ -192,61 +192,61 @@ func statsOf(s *hearsay.Stats) []stat {
 	m, c := &s.Messages, &s.Congestion
 	return []stat{
 		{"partition_suspected", float64(min(s.Missing, 1)), "1 while so many members are missing that a network partition is suspected."},
-		{"deaf_seconds", s.Deaf.Seconds(), "Seconds since this node last heard from another member, although some should have sent packets; 0 normally."},
+		{"deaf_seconds", s.Deaf.Seconds(), "How long this node has received nothing from other members while it expected traffic; normally 0."},
 		{"clock_ahead_seconds", s.ClockAhead.Seconds(), "How far the clock of this host is ahead of the clocks of most members; negative if it is behind."},
 		{"clocks_wrong", float64(len(s.WrongClocks)), "Members whose clocks are wrong, including this node."},
 		{"members_held", float64(s.Held), "Dead members that discovery still lists, since too many failed at once."},
-		{"local_health", float64(s.Health), "Local health score: 0 is healthy; the higher it is, the longer are this node's timeouts."},
-		{"overloaded_seconds", c.Overloaded.Seconds(), "For how long this node has mostly been overloaded; 0 normally."},
-		{"fallbacks_total", float64(c.Fallbacks), "Times that this node fell back to plain gossip, since all its peers answered late."},
+		{"local_health", float64(s.Health), "Local health score: 0 is healthy, and higher scores lengthen this node's timeouts."},
+		{"overloaded_seconds", c.Overloaded.Seconds(), "Length of the current period in which this node has been overloaded at least half of the time; normally 0."},
+		{"fallbacks_total", float64(c.Fallbacks), "Times that this node fell back to plain gossip because responses from all peers were delayed."},
 		{"packet_wait_seconds", c.Waited.Seconds(), "How long recent datagrams have waited on this host until the node handled them."},
-		{"budget_packets", float64(c.Budget), "Packets that this node may now spend on retransmissions, repairs and new connections."},
-		{"budget_spent_packets_total", float64(c.Spent), "Packets that the budget has paid for."},
-		{"budget_refused_packets_total", float64(c.Refused), "Packets that were not sent, since the budget was used up."},
-		{"hot_rumors", float64(s.HotRumors), "Rumors that are still being spread."},
+		{"budget_packets", float64(c.Budget), "Packets left in this node's budget for retransmissions, repairs and new connections."},
+		{"budget_spent_packets_total", float64(c.Spent), "Packets charged to the retransmission budget."},
+		{"budget_refused_packets_total", float64(c.Refused), "Packets that were not sent because the retransmission budget was exhausted."},
+		{"hot_rumors", float64(s.HotRumors), "Membership and metadata updates that are still being gossiped."},
 		{"metadata_keys", float64(s.MetaKeys), "Keys in the metadata of all members."},
 		{"facts", float64(s.MetaKeys), "Deprecated name of hearsay_metadata_keys."},
-		{"members_age_seconds", s.SnapshotAge.Seconds(), "Age of the list of members that readers see."},
+		{"members_age_seconds", s.SnapshotAge.Seconds(), "Age of the snapshot of the member list that is used to serve requests."},
 		{"other_zones_sent_bytes_total", float64(s.OtherZoneBytesSent), "Bytes sent to members of other zones, before encryption."},
 		{"packets_sent_total", float64(s.DatagramsSent), "Datagrams sent."},
 		{"packets_received_total", float64(s.DatagramsReceived), "Datagrams received."},
-		{"frames_sent_total", float64(s.FramesSent), "Frames sent on streams."},
-		{"frames_received_total", float64(s.FramesReceived), "Frames received on streams."},
-		{"streams_opened_total", float64(s.StreamsOpened), "Streams opened by either side."},
-		{"streams_open", float64(s.StreamsOpen), "Streams open now."},
-		{"probes_total", float64(s.Probes), "Probes that ended, answered or not."},
-		{"probe_failures_total", float64(s.ProbeFailures), "Probes that were not answered within a period."},
-		{"members_unreachable", float64(s.Unreachable), "Suspects that no member can reach, while too few members answer to declare them dead."},
-		{"members_flapping", float64(s.Flapping), "Members that are back after repeated losses, and that discovery does not list yet."},
-		{"members_degraded", float64(s.Degraded), "Live members that many others fail to reach, or that fail their applications."},
+		{"frames_sent_total", float64(s.FramesSent), "Protocol messages sent over TCP."},
+		{"frames_received_total", float64(s.FramesReceived), "Protocol messages received over TCP."},
+		{"streams_opened_total", float64(s.StreamsOpened), "TCP connections to other nodes that either side has opened."},
+		{"streams_open", float64(s.StreamsOpen), "Open TCP connections to other nodes."},
+		{"probes_total", float64(s.Probes), "Completed probes, whether successful or not."},
+		{"probe_failures_total", float64(s.ProbeFailures), "Probes that got no response within the probe interval."},
+		{"members_unreachable", float64(s.Unreachable), "Unresponsive members that cannot be declared dead yet, because too few members can confirm the failure."},
+		{"members_flapping", float64(s.Flapping), "Members that have recovered after repeated failures, and are still excluded from service discovery."},
+		{"members_degraded", float64(s.Degraded), "Live members that fail many probes or application requests."},
 		{"suspicions_total", float64(s.Suspicions), "Members that became suspect."},
 		{"deaths_total", float64(s.Deaths), "Members that were declared dead."},
-		{"false_deaths_total", float64(s.FalseDeaths), "Members that were declared dead, and later refuted it."},
+		{"false_deaths_total", float64(s.FalseDeaths), "Members that were declared dead, but turned out to be alive."},
 		{"refutations_total", float64(s.Refutations), "Times that this node refuted being suspect or dead."},
 		{"pauses_total", float64(s.Pauses), "Times that this process was paused, as when its host was suspended."},
-		{"misplaced_total", float64(s.Misplaced), "Times that a member could not reach this node at its advertised address, and got its datagrams from another one."},
+		{"misplaced_total", float64(s.Misplaced), "Times that a member could not reach this node's advertised address, and saw its packets come from a different address."},
 		{"syncs_total", float64(s.Syncs), "Anti-entropy exchanges that this node began."},
-		{"joins_total", float64(s.Joins), "Seeds that answered a join."},
-		{"join_failures_total", float64(s.JoinFailures), "Seeds that did not answer a join, or refused it."},
-		{"shared_facts", float64(s.Shared.Keys), "Keys of shared facts that hold a value."},
-		{"shared_facts_bytes", float64(s.Shared.Bytes), "Bytes of shared facts, keys and values."},
-		{"shared_facts_missing", float64(s.Shared.Missing), "Writes of shared facts that other members have and this node lacks."},
-		{"shared_facts_diverged_total", float64(s.Shared.Divergences), "Times that a peer with the same writes held other values, which is repaired."},
-		{"shared_facts_unspread", float64(s.Shared.Unspread), "Writes of shared facts by this node that some members may lack."},
-		{"shared_facts_in_step_seconds", s.Shared.InStep.Seconds(), "Time since another member last had exactly the same writes."},
+		{"joins_total", float64(s.Joins), "Join requests that a seed accepted."},
+		{"join_failures_total", float64(s.JoinFailures), "Join requests that a seed refused or did not respond to."},
+		{"shared_facts", float64(s.Shared.Keys), "Entries in the KV store."},
+		{"shared_facts_bytes", float64(s.Shared.Bytes), "Total size of the keys and values in the KV store."},
+		{"shared_facts_missing", float64(s.Shared.Missing), "KV writes that other members have, but this node has not received."},
+		{"shared_facts_diverged_total", float64(s.Shared.Divergences), "Times that a peer had the same KV writes but different values; such differences are repaired."},
+		{"shared_facts_unspread", float64(s.Shared.Unspread), "KV writes made on this node that may not have reached all members."},
+		{"shared_facts_in_step_seconds", s.Shared.InStep.Seconds(), "Time since this node last had exactly the same KV writes as another member."},
 		{"events_published_total", float64(m.Published), "Messages and queries that this node has sent."},
-		{"events_delivered_total", float64(m.Delivered), "Messages of others delivered here."},
+		{"events_delivered_total", float64(m.Delivered), "Messages from other members that were delivered to this node."},
 		{"events_duplicate_total", float64(m.Duplicates), "Copies of messages that this node already had."},
-		{"events_repaired_total", float64(m.Repaired), "Messages of others that this node had to ask for."},
-		{"events_missed_total", float64(m.Missed), "Messages that this node has missed for good, since no member keeps them any more."},
-		{"events_to_members_sent_total", float64(m.DirectSent), "Messages sent to single members, one for each of them."},
-		{"events_to_members_received_total", float64(m.DirectReceived), "Messages that were sent to this node alone."},
-		{"events_to_members_failed_total", float64(m.DirectFailed), "Messages to single members that were refused, or whose member was gone before it had them."},
-		{"events_queue_bytes", float64(m.QueueBytes), "Bytes of messages that wait to be sent."},
+		{"events_repaired_total", float64(m.Repaired), "Messages that this node had to fetch after a loss."},
+		{"events_missed_total", float64(m.Missed), "Messages that this node has missed permanently, because no member retains them any more."},
+		{"events_to_members_sent_total", float64(m.DirectSent), "Unicast messages sent, counted once per recipient."},
+		{"events_to_members_received_total", float64(m.DirectReceived), "Unicast messages received."},
+		{"events_to_members_failed_total", float64(m.DirectFailed), "Unicast messages that were refused, or whose recipient left or died before delivery."},
+		{"events_queue_bytes", float64(m.QueueBytes), "Size of the messages that are queued for sending."},
 		{"events_window_bytes", float64(m.WindowBytes), "Bytes of messages kept for members that missed them."},
-		{"events_in_flight", float64(m.InFlight), "Messages of this node that are still on their way to some members."},
-		{"queries_received_total", float64(m.Queries), "Queries of others that are for this node."},
-		{"query_answers_received_total", float64(m.Answers), "Answers to queries of this node."},
+		{"events_in_flight", float64(m.InFlight), "Messages sent by this node that have not yet reached all members."},
+		{"queries_received_total", float64(m.Queries), "Queries from other members that were addressed to this node."},
+		{"query_answers_received_total", float64(m.Answers), "Answers received to this node's queries."},
 		{"twin", oneIf(s.Twin.IsValid()), "1 while another process runs with the key of this node."},
 	}
 }

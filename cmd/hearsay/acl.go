@@ -16,7 +16,7 @@ type aclCmd struct {
 	Policy policyCmd    `cmd:"" help:"Create, show, change and delete policies."`
 	Role   roleCmd      `cmd:"" help:"Create, list, change and delete roles."`
 	Token  tokenCmd     `cmd:"" help:"Create, show, change and revoke tokens."`
-	Status aclStatusCmd `cmd:"" help:"Show which agents enforce rules, and whether they have the same ones."`
+	Status aclStatusCmd `cmd:"" help:"Show which agents enforce ACLs, and whether they all have the same rules."`
 }
 
 // setIf sets a field if its flag was given.
@@ -61,7 +61,7 @@ func revoke(t *terminal, c *connection, remove func(context.Context, *client.Cli
 
 type aclStatusCmd struct {
 	connection
-	Revoked string `placeholder:"ID" help:"Also show which agents have the revocation of a token or a policy."`
+	Revoked string `placeholder:"ID" help:"Also show which agents know that this token or policy has been revoked."`
 	JSON    bool   `name:"json" help:"Print JSON."`
 }
 

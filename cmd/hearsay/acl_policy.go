@@ -23,7 +23,7 @@ type policyCmd struct {
 
 // policyText is what create and update take.
 type policyText struct {
-	Description *string `placeholder:"TEXT" help:"What the policy is for."`
+	Description *string `placeholder:"TEXT" help:"Description of the policy."`
 	File        string  `placeholder:"FILE" help:"Read the rules from a file."`
 	JSON        bool    `name:"json" help:"Print the policy as JSON."`
 	Name        string  `arg:"" help:"Name of the policy."`
@@ -180,8 +180,8 @@ func (n *roleName) find(ctx context.Context, cl *client.Client) (api.ACLRole, er
 
 type rolePutCmd struct {
 	connection
-	Policy      []string `required:"" placeholder:"NAME" help:"Policies of the role. Its identities stay."`
-	Description *string  `placeholder:"TEXT" help:"What the role is for."`
+	Policy      []string `required:"" placeholder:"NAME" help:"Policies to attach to the role. The role keeps its service and node identities."`
+	Description *string  `placeholder:"TEXT" help:"Description of the role."`
 	roleName
 }
 

@@ -15,20 +15,20 @@ import (
 )
 
 type tokenCmd struct {
-	Create tokenCreateCmd `cmd:"" help:"Create a token, and print its secret, of which only a hash is stored by default."`
+	Create tokenCreateCmd `cmd:"" help:"Create a token, and print its secret. By default, the cluster stores only a hash of the secret."`
 	List   tokenListCmd   `cmd:"" help:"List the tokens."`
 	Read   tokenReadCmd   `cmd:"" help:"Show a token."`
 	Self   tokenSelfCmd   `cmd:"" help:"Show the token that this command uses."`
-	Update tokenUpdateCmd `cmd:"" help:"Replace the rights or the description of a token."`
+	Update tokenUpdateCmd `cmd:"" help:"Replace the permissions or the description of a token."`
 	Delete tokenDeleteCmd `cmd:"" help:"Revoke a token."`
 }
 
 // tokenRights is what create and update take.
 type tokenRights struct {
-	Policy      []string `placeholder:"NAME" help:"Policies of the token."`
-	Role        []string `placeholder:"NAME" help:"Roles of the token."`
-	Service     []string `placeholder:"NAME" help:"Services that the token may register. It may then discover all services and nodes."`
-	Description *string  `placeholder:"TEXT" help:"What the token is for."`
+	Policy      []string `placeholder:"NAME" help:"Policies to attach to the token."`
+	Role        []string `placeholder:"NAME" help:"Roles to attach to the token."`
+	Service     []string `placeholder:"NAME" help:"Services that the token may register. This also allows it to discover all services and nodes."`
+	Description *string  `placeholder:"TEXT" help:"Description of the token."`
 	JSON        bool     `name:"json" help:"Print the token as JSON."`
 }
 
@@ -52,8 +52,8 @@ func (r *tokenRights) given() bool { return len(list(slices.Concat(r.Policy, r.R
 type tokenCreateCmd struct {
 	connection
 	tokenRights
-	TTL   time.Duration `name:"ttl" placeholder:"TIME" help:"Let the token expire after this time."`
-	Local bool          `help:"Do not copy the token to other datacenters."`
+	TTL   time.Duration `name:"ttl" placeholder:"TIME" help:"Time after which the token expires."`
+	Local bool          `help:"Do not replicate the token to other datacenters."`
 }
 
 func (c *tokenCreateCmd) Run(t *terminal) error {
@@ -72,7 +72,7 @@ func (c *tokenCreateCmd) Run(t *terminal) error {
 
 // accessor names a token on the command line.
 type accessor struct {
-	Accessor string `arg:"" help:"Accessor of the token, or anonymous."`
+	Accessor string `arg:"" help:"Accessor ID of the token, or 'anonymous' for the anonymous token."`
 }
 
 func (a *accessor) find(ctx context.Context, cl *client.Client) (api.ACLToken, error) {
@@ -90,7 +90,7 @@ func (a *accessor) find(ctx context.Context, cl *client.Client) (api.ACLToken, e
 type tokenUpdateCmd struct {
 	connection
 	tokenRights
-	NoRights bool `help:"Take all rights from the token."`
+	NoRights bool `help:"Remove all permissions from the token."`
 	accessor
 }
 

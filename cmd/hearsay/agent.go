@@ -50,7 +50,7 @@ var agentVars = map[string]string{
 }
 
 func (agentCmd) Help() string {
-	return "To serve services to Envoy over xDS, run the program hearsay-xds beside the agent."
+	return "To provide service discovery to Envoy over xDS, run hearsay-xds alongside the agent."
 }
 
 // BeforeResolve reads the configuration file, which is used for settings without a flag or

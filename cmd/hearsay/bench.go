@@ -9,7 +9,7 @@ import (
 )
 
 type benchCmd struct {
-	Cluster benchClusterCmd `cmd:"" help:"Measure a cluster of real nodes, all in this process, over loopback sockets."`
+	Cluster benchClusterCmd `cmd:"" help:"Benchmark a cluster of real nodes that run in this process and communicate over loopback sockets."`
 }
 
 // benchClusterCmd makes one measurement. Comparisons with other libraries, and
@@ -18,13 +18,13 @@ type benchClusterCmd struct {
 	Nodes     int           `default:"100" placeholder:"N" help:"Number of nodes. All join the same seeds at the same time (default: ${default})."`
 	JSON      bool          `name:"json" help:"Print JSON."`
 	Metadata  int           `placeholder:"BYTES" help:"Size of the metadata that each node publishes. If it is above 0, each node also has a subscriber for its events."`
-	Seeds     int           `default:"1" placeholder:"N" help:"Number of seeds. They start first, and all nodes have the same list (default: ${default})."`
-	Disk      bool          `help:"Give each node a data directory. These are made in the temporary directory, and removed at the end."`
-	Facts     int           `placeholder:"N" help:"Number of shared facts of 100 bytes that a seed writes first. The join lasts until all nodes have them."`
-	WaitReady bool          `help:"Call WaitReady at each node. The join lasts until all are ready."`
-	Patience  time.Duration `default:"2m" help:"How long to wait until all nodes know each other, and until they know of a crash (default: ${default})."`
-	Settle    time.Duration `default:"10s" help:"Pause after all nodes know each other, before the idle phase begins (default: ${default})."`
-	Idle      time.Duration `default:"15s" help:"Length of the idle phase, in which the cost is measured (default: ${default})."`
+	Seeds     int           `default:"1" placeholder:"N" help:"Number of seed nodes. The seeds start first, and every node uses the same seed list (default: ${default})."`
+	Disk      bool          `help:"Give each node a temporary data directory, which is removed when the benchmark ends."`
+	Facts     int           `placeholder:"N" help:"Number of 100-byte KV entries that a seed writes before the other nodes join. The join time then includes syncing these entries to all nodes."`
+	WaitReady bool          `help:"Call WaitReady on each node, so that the join time includes waiting for all nodes to become ready."`
+	Patience  time.Duration `default:"2m" help:"Maximum time to wait for all nodes to discover each other, and later to detect a crash (default: ${default})."`
+	Settle    time.Duration `default:"10s" help:"Time to wait between the end of the join phase and the start of the idle phase (default: ${default})."`
+	Idle      time.Duration `default:"15s" help:"How long to measure the resource usage of the idle cluster (default: ${default})."`
 }
 
 // benchPoll is how often the benchmark checks whether all views are full. A check is cheap.

@@ -10,8 +10,9 @@ type bootstrapCmd struct{ connection }
 
 // Help is shown below the line of the command.
 func (bootstrapCmd) Help() string {
-	return "An agent that cannot get its cluster's data waits, and its errors name this command. Use it only if no member with the data will return: " +
-		"the agent then says of whatever it lacks that it does not exist. Agents that wait with it load from it, so one command is enough."
+	return "An agent that cannot sync its cluster's data keeps waiting, and its error messages suggest this command. " +
+		"Use it only if no member that has the data will ever return, because the agent then treats any data that it is missing as nonexistent. " +
+		"If several agents are waiting together, run the command on just one of them; the others sync from that agent."
 }
 
 func (c *bootstrapCmd) Run(t *terminal) error {

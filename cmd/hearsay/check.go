@@ -14,12 +14,13 @@ type checkCmd struct {
 	connection
 	Output string `placeholder:"TEXT" help:"Text to show with the status."`
 	Status string `arg:"" enum:"pass,warn,fail" help:"Status of the service: ${enum}."`
-	ID     string `arg:"" help:"ID of the check, as in hearsay checks, or of a service that has one TTL check."`
+	ID     string `arg:"" help:"ID of the check, as shown by hearsay checks, or the ID of a service that has exactly one TTL check."`
 }
 
 // Help is shown below the line of the command.
 func (checkCmd) Help() string {
-	return "For services of this agent that were registered with --ttl: report at least that often, or the check becomes critical."
+	return "Use this command for services that were registered on this agent with --ttl. " +
+		"If no status is reported within the TTL, the check becomes critical."
 }
 
 // statuses are the statuses of checks by the words of the command.

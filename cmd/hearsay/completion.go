@@ -9,7 +9,7 @@ import (
 )
 
 type completionCmd struct {
-	Shell string `arg:"" enum:"bash,zsh,fish" help:"One of ${enum}."`
+	Shell string `arg:"" enum:"bash,zsh,fish" help:"Shell to generate the script for: ${enum}."`
 }
 
 func (c *completionCmd) Run(t *terminal, parsed *kong.Context) error {
@@ -25,8 +25,9 @@ func (c *completionCmd) Run(t *terminal, parsed *kong.Context) error {
 
 // Help is shown below the line of the command.
 func (completionCmd) Help() string {
-	return "To use it, add to ~/.bashrc: source <(hearsay completion bash). For zsh, to ~/.zshrc: source <(hearsay completion zsh). " +
-		"For fish: hearsay completion fish > ~/.config/fish/completions/hearsay.fish"
+	return "For bash, add this line to ~/.bashrc: source <(hearsay completion bash)\n\n" +
+		"For zsh, add this line to ~/.zshrc: source <(hearsay completion zsh)\n\n" +
+		"For fish, run: hearsay completion fish > ~/.config/fish/completions/hearsay.fish"
 }
 
 // completion holds the sub-commands and flags that may follow a command.

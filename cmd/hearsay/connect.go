@@ -17,11 +17,11 @@ import (
 
 // connection holds the flags that say how to reach an agent.
 type connection struct {
-	HTTP       string        `name:"http" placeholder:"HOST:PORT" env:"HEARSAY_HTTP" help:"HTTP interface of the agent: host:port, https://host:port or unix:///path (default ${default_http})."`
-	TokenFile  string        `placeholder:"FILE" env:"HEARSAY_TOKEN_FILE" help:"File with the token of the agent."`
-	CAFile     string        `name:"ca-file" placeholder:"FILE" env:"HEARSAY_CA_FILE" help:"CAs that may sign the certificate of the agent (default: those of the system)."`
-	ClientCert string        `placeholder:"FILE" env:"HEARSAY_CLIENT_CERT" help:"Client certificate, for an agent that requires one."`
-	ClientKey  string        `placeholder:"FILE" env:"HEARSAY_CLIENT_KEY" help:"Private key of that certificate (default: in the same file)."`
+	HTTP       string        `name:"http" placeholder:"HOST:PORT" env:"HEARSAY_HTTP" help:"Address of the agent's HTTP API: host:port, https://host:port or unix:///path (default ${default_http})."`
+	TokenFile  string        `placeholder:"FILE" env:"HEARSAY_TOKEN_FILE" help:"File containing the token to send to the agent."`
+	CAFile     string        `name:"ca-file" placeholder:"FILE" env:"HEARSAY_CA_FILE" help:"CA certificates for verifying the agent's certificate (default: the system's CAs)."`
+	ClientCert string        `placeholder:"FILE" env:"HEARSAY_CLIENT_CERT" help:"TLS client certificate, if the agent requires client authentication."`
+	ClientKey  string        `placeholder:"FILE" env:"HEARSAY_CLIENT_KEY" help:"Private key for the certificate (default: read from the certificate file)."`
 	Timeout    time.Duration `default:"20s" env:"HEARSAY_TIMEOUT" help:"How long to wait for the agent."`
 
 	kept *client.Client // see keep

@@ -22,14 +22,14 @@ import (
 type debugCmd struct {
 	connection
 	For    time.Duration `default:"5s" placeholder:"TIME" help:"How long to record the log and a profile (default 5s)."`
-	Output string        `placeholder:"FILE" help:"File to write; - is standard output (default: a new file in this directory)."`
+	Output string        `placeholder:"FILE" help:"File to write, or - for standard output (default: a new file in the current directory)."`
 }
 
 // Help is shown below the line of the command.
 func (debugCmd) Help() string {
-	return "Writes an archive (tar.gz) for a bug report: versions, members and the reasons for their state, metrics, profiles, the " +
-		"findings of hearsay doctor, the recent log, and a detailed log of a few seconds. " +
-		"It contains names and addresses of members, but no keys, tokens, metadata or values."
+	return "Writes a tar.gz archive to attach to a bug report. " +
+		"The archive contains version information, the member list with the reason for each member's state, metrics, profiles, the findings of hearsay doctor, the recent log, and a few seconds of debug logging. " +
+		"It includes the names and addresses of members, but no keys, tokens, metadata or values."
 }
 
 func (c *debugCmd) Run(t *terminal) error {

@@ -17,9 +17,9 @@ import (
 
 type demoCmd struct {
 	Nodes int    `default:"${demo_nodes}" placeholder:"N" help:"How many nodes to run: ${demo_nodes_min} to ${demo_nodes_max} (default: ${demo_nodes})."`
-	HTTP  string `name:"http" placeholder:"HOST:PORT" help:"Address of the page, on this host only (default: 127.0.0.1:8510, or another port if that is taken)."`
-	Story bool   `help:"Play a story of about ten seconds instead, which needs no terminal."`
-	JSON  bool   `name:"json" help:"Print only the measurements of the story, as JSON."`
+	HTTP  string `name:"http" placeholder:"HOST:PORT" help:"Loopback address on which to serve the demo's web page (default: 127.0.0.1:8510, or another port if 8510 is in use)."`
+	Story bool   `help:"Run a scripted demo of about ten seconds, which needs no terminal, instead of the interactive demo."`
+	JSON  bool   `name:"json" help:"Print only the measurements of the scripted demo, as JSON."`
 }
 
 // demoVars fill in the help of demoCmd.

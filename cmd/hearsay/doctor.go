@@ -18,19 +18,21 @@ import (
 // doctorCmd takes all settings of the agent, and the flags of a connection that are none of them.
 type doctorCmd struct {
 	JSON       bool          `name:"json" help:"Print JSON."`
-	CAFile     string        `name:"ca-file" placeholder:"FILE" env:"HEARSAY_CA_FILE" help:"CAs that may sign the certificate of the agent (default: those of the system)."`
-	ClientCert string        `placeholder:"FILE" env:"HEARSAY_CLIENT_CERT" help:"Client certificate, for an agent that requires one."`
-	ClientKey  string        `placeholder:"FILE" env:"HEARSAY_CLIENT_KEY" help:"Private key of that certificate (default: in the same file)."`
+	CAFile     string        `name:"ca-file" placeholder:"FILE" env:"HEARSAY_CA_FILE" help:"CA certificates for verifying the agent's certificate (default: the system's CAs)."`
+	ClientCert string        `placeholder:"FILE" env:"HEARSAY_CLIENT_CERT" help:"TLS client certificate, if the agent requires client authentication."`
+	ClientKey  string        `placeholder:"FILE" env:"HEARSAY_CLIENT_KEY" help:"Private key for the certificate (default: read from the certificate file)."`
 	Timeout    time.Duration `default:"20s" env:"HEARSAY_TIMEOUT" help:"How long to wait for the agent."`
 	agentCmd
 }
 
 // Help is shown below the line of the command.
 func (doctorCmd) Help() string {
-	return "Prints the problems of all agents, and those that have ended in the last day. It also has the agent at --http, and a sample of up to 15 other members, try UDP, TCP and large packets " +
-		"to each other, and checks clocks, keys, versions, disks and settings. Each finding has its remedy. Exits with 1 if there is one.\n\n" +
-		"With the flag --join it needs no agent. It takes the flags, variables and configuration file of hearsay agent, and tries the files, the disk, " +
-		"the ports and the seeds from this host, without becoming a member. It does the same if no agent answers and the settings name seeds."
+	return "Prints the current problems of all agents, and the problems that ended within the last day. " +
+		"It tests UDP, TCP and large packets between the agent at --http and a sample of up to 15 other members, and checks clocks, keys, versions, disks and settings. " +
+		"Each finding comes with a suggested fix. The exit code is 1 if there are any findings.\n\n" +
+		"With --join, the command checks this host and needs no running agent. " +
+		"It accepts the same flags, environment variables and configuration file as hearsay agent, and tests the files, disk, ports and seeds without joining the cluster. " +
+		"It also runs these tests if no agent responds and the settings include seeds."
 }
 
 func (c *doctorCmd) Run(t *terminal, parsed *kong.Context) error {

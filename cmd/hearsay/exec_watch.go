@@ -18,8 +18,8 @@ import (
 
 // onChange holds the flags of the commands that can run a program for each change.
 type onChange struct {
-	Exec        string        `placeholder:"COMMAND" help:"Run a program now and after each change, until interrupted. Its input is the present state, in the JSON of Consul's watches. For a shell write: sh -c '…'."`
-	ExecTimeout time.Duration `placeholder:"TIME" help:"Stop a command after this time (default: never)."`
+	Exec        string        `placeholder:"COMMAND" help:"Run a program immediately and after each change, until interrupted. The program receives the current state on standard input, in the JSON format of Consul's watches. To use a shell, write sh -c '…'."`
+	ExecTimeout time.Duration `placeholder:"TIME" help:"Stop the --exec program if it runs for longer than this (default: no limit)."`
 }
 
 // watched is a part of an agent's state.

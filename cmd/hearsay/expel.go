@@ -17,17 +17,17 @@ import (
 type expelCmd struct {
 	connection
 	Without []string `placeholder:"MEMBER" help:"Do not wait for these members. They stay locked out until you run hearsay keys install --to for them."`
-	Restart bool     `help:"Choose the recipients again, if the agent at which an unfinished expulsion was begun is lost. Check them with --dry-run first."`
-	DryRun  bool     `help:"Show who would get the new key, and what the node wrote last. Change nothing."`
+	Restart bool     `help:"Restart an unfinished expulsion with a new list of members that receive the key. Use this if the agent that began the expulsion is lost, and check the list with --dry-run first."`
+	DryRun  bool     `help:"Show which members would receive the new key, and the latest writes of the node to be expelled, without changing anything."`
 	JSON    bool     `name:"json" help:"Print JSON."`
 	Nodes   []string `arg:"" name:"node" help:"Name or ID of each member to expel."`
 }
 
 // Help is shown below the line of the command.
 func (expelCmd) Help() string {
-	return "The new key goes to the members that are listed when the command first runs, and to no other. " +
-		"If it cannot finish, it names the reason and exits with 1: repeat it. " +
-		"All members remember the node, and give it no key until you run hearsay keys readmit."
+	return "Only the members that are listed when the command first runs receive the new key. " +
+		"If the command cannot finish, it prints the reason and exits with code 1; run it again to continue. " +
+		"All members remember the expelled node, and refuse to give it a key until you run hearsay keys readmit."
 }
 
 func (c *expelCmd) Run(t *terminal) error {

@@ -11,12 +11,13 @@ import (
 )
 
 type gatewayCertsCmd struct {
-	Dir         string   `required:"" placeholder:"DIR" help:"Directory for ca.pem, and for NAME.pem and NAME-key.pem of each datacenter."`
+	Dir         string   `required:"" placeholder:"DIR" help:"Output directory for ca.pem, and for each datacenter's NAME.pem and NAME-key.pem."`
 	Datacenters []string `arg:"" name:"datacenter" help:"Names of the datacenters."`
 }
 
 func (gatewayCertsCmd) Help() string {
-	return "The certificates are valid for 90 days. The key of the CA is not kept, so name all datacenters at once. In production, use your own CA."
+	return "The certificates are valid for 90 days. The CA's private key is discarded, so you must list all datacenters in a single run. " +
+		"In production, use your own CA."
 }
 
 func (c *gatewayCertsCmd) Run(t *terminal) error {

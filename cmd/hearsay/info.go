@@ -19,10 +19,10 @@ import (
 type infoCmd struct {
 	localConnection
 	JSON    bool          `name:"json" help:"Print JSON."`
-	Alive   bool          `help:"Fail if the agent hangs, as /healthz does. Alone, it prints nothing and needs no token."`
+	Alive   bool          `help:"Fail if the agent is hung, as /healthz does. When this flag is used on its own, the command prints nothing and needs no token."`
 	Ready   bool          `help:"Fail unless the agent is ready, as /readyz does."`
-	Current bool          `help:"Fail unless the agent is ready and its data is current, which shows that it has met its cluster."`
-	Wait    time.Duration `placeholder:"TIME" help:"Try for so long until the agent answers, and is ready or current if that is asked. It must then also have run the checks whose results a restart has lost."`
+	Current bool          `help:"Fail unless the agent is ready and its data is not stale. Success shows that the agent has reached its cluster."`
+	Wait    time.Duration `placeholder:"TIME" help:"Retry for up to this long, until the agent responds and satisfies --ready or --current, if given. With those flags, also wait until the agent has rerun any health checks whose results were lost in a restart."`
 }
 
 // infoEvery is how often --wait asks.

@@ -9,9 +9,9 @@ import (
 )
 
 type initCmd struct {
-	Dir  string `required:"" placeholder:"DIR" env:"HEARSAY_SECRET" help:"Directory for ring.key. It is created if it does not exist, readable only by you."`
-	Data string `xor:"kind" placeholder:"DIR" help:"Write a ring.key for the cluster whose data is in this directory, for when all copies of the file are lost."`
-	FIPS bool   `name:"fips" xor:"kind" help:"Make a key for nodes that run under GODEBUG=fips140=only. Older releases cannot read it."`
+	Dir  string `required:"" placeholder:"DIR" env:"HEARSAY_SECRET" help:"Directory in which to write ring.key. If the directory does not exist, it is created so that only you can read it."`
+	Data string `xor:"kind" placeholder:"DIR" help:"Write a ring.key for the existing cluster whose data is in this directory. Use this if all copies of ring.key are lost."`
+	FIPS bool   `name:"fips" xor:"kind" help:"Create a key for nodes that run with GODEBUG=fips140=only. Older releases cannot read such a key."`
 	JSON bool   `name:"json" help:"Print JSON."`
 }
 

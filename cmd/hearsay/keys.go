@@ -18,23 +18,25 @@ import (
 type keysCmd struct {
 	List    keysListCmd    `cmd:"" help:"List the IDs of the keys that the agent has."`
 	Rotate  keysRotateCmd  `cmd:"" help:"Replace the key: install a new one, use it, and remove the old one."`
-	Install keysInstallCmd `cmd:"" help:"Give all members a new key. They do not encrypt with it yet."`
-	Use     keysUseCmd     `cmd:"" help:"Make all members encrypt with a key."`
-	Remove  keysRemoveCmd  `cmd:"" help:"Make all members forget a key."`
-	Status  keysStatusCmd  `cmd:"" help:"Show which member has which keys, and what comes next."`
+	Install keysInstallCmd `cmd:"" help:"Distribute a new key to all members, without using it for encryption yet."`
+	Use     keysUseCmd     `cmd:"" help:"Make all members encrypt with the given key."`
+	Remove  keysRemoveCmd  `cmd:"" help:"Remove a key from all members."`
+	Status  keysStatusCmd  `cmd:"" help:"Show which keys each member has, and the next step of the rotation."`
 	Export  keysExportCmd  `cmd:"" help:"Print the ring.key that the agent of this host uses."`
-	Readmit keysReadmitCmd `cmd:"" help:"End the expulsion of a node, and give it the key in use."`
+	Readmit keysReadmitCmd `cmd:"" help:"Allow an expelled node back into the cluster, and give it the current key."`
 }
 
 // Help is shown below the line of the command.
 func (keysCmd) Help() string {
-	return "To replace the key, run rotate. It takes the steps install, use with the ID of the new key, and remove with the ID of the old one. Each step can be repeated, on any agent. To lock a member out, use hearsay expel."
+	return "To replace the gossip encryption key, run hearsay keys rotate. " +
+		"It performs three steps, which you can also run separately: 'install' distributes a new key, 'use' switches to the new key, and 'remove' deletes the old key. " +
+		"The last two steps take the ID of the key. Each step is safe to repeat, on any agent. To lock a member out, use hearsay expel."
 }
 
 // keysForm holds the flags that these commands share: which ring to change, and how to print.
 type keysForm struct {
 	connection
-	Dir  string `placeholder:"DIR" help:"Read or change the ring.key in this directory instead of asking an agent, for example for a Kubernetes secret."`
+	Dir  string `placeholder:"DIR" help:"Read or change the ring.key in this directory instead of contacting an agent, for example to update a Kubernetes secret."`
 	JSON bool   `name:"json" help:"Print JSON."`
 
 	partial bool // further steps follow, so absent members are listed later
@@ -66,9 +68,9 @@ func (c *keysListCmd) Run(t *terminal) error {
 
 type keysInstallCmd struct {
 	keysForm
-	Without []string `placeholder:"MEMBER" help:"Give the key to all but these members."`
-	To      string   `placeholder:"MEMBER" help:"Give the key in use to this member only, which was left out, or away for more than 30 days."`
-	ID      string   `arg:"" optional:"" help:"ID of the key to give to members that lack it (default: the key that is not in use yet, or else a new one)."`
+	Without []string `placeholder:"MEMBER" help:"Distribute the key to all members except these."`
+	To      string   `placeholder:"MEMBER" help:"Send the current key to this member only. Use this for a member that was skipped in a rotation, or was offline for more than 30 days."`
+	ID      string   `arg:"" optional:"" help:"ID of the key to distribute (default: the key that is installed but not yet in use, or a new key if there is no such key)."`
 }
 
 func (c *keysInstallCmd) Run(t *terminal) error {
@@ -96,7 +98,7 @@ func (c *keysInstallCmd) Run(t *terminal) error {
 
 type keysUseCmd struct {
 	keysForm
-	Without []string `placeholder:"MEMBER" help:"Continue although these members lack the key. They are locked out until they get it."`
+	Without []string `placeholder:"MEMBER" help:"Continue even if these members do not have the key. They are locked out until they receive it."`
 	ID      string   `arg:"" help:"ID of the key."`
 }
 
@@ -118,7 +120,7 @@ func (c *keysUseCmd) Run(t *terminal) error {
 
 type keysRemoveCmd struct {
 	keysForm
-	Without []string `placeholder:"MEMBER" help:"Continue although these members still need the key. They are locked out."`
+	Without []string `placeholder:"MEMBER" help:"Continue even if these members still need the key. This locks them out."`
 	ID      string   `arg:"" help:"ID of the key."`
 }
 

@@ -10,13 +10,13 @@ import (
 type keysExportCmd struct {
 	Secret    string `required:"" placeholder:"DIR" env:"HEARSAY_SECRET" help:"The agent's secret directory."`
 	Data      string `required:"" placeholder:"DIR" env:"HEARSAY_DATA" help:"The agent's data directory."`
-	DataOwner string `placeholder:"NAME" env:"HEARSAY_DATA_OWNER" help:"The agent's setting of this name."`
+	DataOwner string `placeholder:"NAME" env:"HEARSAY_DATA_OWNER" help:"The value of the agent's --data-owner setting."`
 }
 
 // Help is shown below the line of the command.
 func (keysExportCmd) Help() string {
-	return "For containers that have no other way to read a file. The output is secret. " +
-		"The command reads the agent's files, so it must run beside the agent, as its user."
+	return "This command is meant for containers that offer no other way to read a file. Keep its output secret. " +
+		"It reads the agent's files directly, so it must run on the same host or in the same container as the agent, and as the same user."
 }
 
 func (c *keysExportCmd) Run(t *terminal) error {

@@ -12,13 +12,15 @@ import (
 
 type keysRotateCmd struct {
 	connection
-	Without []string `placeholder:"MEMBER" help:"Leave these members out. They are locked out until they get the key."`
-	Yes     bool     `help:"Do not ask whether images and secrets have the new key."`
+	Without []string `placeholder:"MEMBER" help:"Skip these members. They are locked out until they receive the key."`
+	Yes     bool     `help:"Do not ask for confirmation that your machine images and secret stores contain the new key."`
 }
 
 // Help is shown below the line of the command.
 func (keysRotateCmd) Help() string {
-	return "Before the new key comes into use, the command waits until you confirm that whatever provisions new hosts has the new ring.key. It does not wait for members that are dead or stopped: they get the key when they return. Run it again to continue a rotation that was interrupted."
+	return "Before switching to the new key, the command asks you to confirm that your provisioning system has the new ring.key. " +
+		"It does not wait for dead or stopped members, which receive the key when they return. " +
+		"If a rotation is interrupted, run the command again to resume it."
 }
 
 func (c *keysRotateCmd) Run(t *terminal) error {

@@ -15,22 +15,24 @@ import (
 )
 
 type kvCmd struct {
-	Get     kvGetCmd     `cmd:"" help:"Print the value of a key; exit with 1 if it has none."`
-	Put     kvPutCmd     `cmd:"" help:"Write a value under a key."`
-	Delete  kvDeleteCmd  `cmd:"" help:"Delete a key, or all keys that begin with it."`
+	Get     kvGetCmd     `cmd:"" help:"Print the value of a key. The exit code is 1 if the key does not exist."`
+	Put     kvPutCmd     `cmd:"" help:"Set the value of a key."`
+	Delete  kvDeleteCmd  `cmd:"" help:"Delete a key, or all keys with a given prefix."`
 	List    kvListCmd    `cmd:"" help:"List keys and values."`
 	Watch   kvWatchCmd   `cmd:"" help:"Print the values of keys, and then each change, until interrupted."`
 	Export  kvExportCmd  `cmd:"" help:"Print keys and values in Consul's format."`
-	Import  kvImportCmd  `cmd:"" help:"Write the keys and values of an export."`
+	Import  kvImportCmd  `cmd:"" help:"Import keys and values that were exported from hearsay or Consul."`
 	Backup  kvBackupCmd  `cmd:"" help:"Save a backup of the KV store, external nodes and tokens."`
-	Restore kvRestoreCmd `cmd:"" help:"Make the KV store and external nodes equal to a backup."`
+	Restore kvRestoreCmd `cmd:"" help:"Restore the KV store and external nodes from a backup."`
 }
 
 // Help is shown below the line of the command.
 func (kvCmd) Help() string {
-	return "If two nodes write a key at the same time, the later write wins, by their clocks. " +
-		"There is no compare-and-swap: " + hearsay.ErrConsensus.Error() + ". " +
-		"Only Go programs write counters, sets and registers. The commands get, list and watch show them, and backup saves them."
+	return "If two nodes write the same key concurrently, the write with the later timestamp wins.\n\n" +
+		"There is no compare-and-swap, because gossip does not provide consensus. " +
+		"For compare-and-swap, locks or leader election, use a Raft or Paxos system such as etcd, Consul or ZooKeeper.\n\n" +
+		"Counters, sets and registers can be written only through the Go API. " +
+		"The get, list and watch commands show them, and backups include them."
 }
 
 type kvGetCmd struct {
@@ -62,7 +64,7 @@ func (c *kvGetCmd) read(ctx context.Context, cl *client.Client) (kvEntry, error)
 
 // copies holds the flag that says how many members must have a write before the command returns.
 type copies struct {
-	Copies string `placeholder:"N" help:"Wait until N members, or all, have the write on their disks. Exit with 1 if that takes longer than --timeout or 20s (default: wait about 1s at most for the members that are alive, and warn of those that may lack it)."`
+	Copies string `placeholder:"N" help:"Wait until the write is durable on the disks of N members, or of every member if N is 'all'. Exit with code 1 if this takes longer than --timeout or 20s. By default, the command waits up to about 1s for the live members, and warns if any of them may not have the write."`
 }
 
 // terms returns the copies to wait for, with a limit that ends before --timeout.
@@ -76,14 +78,14 @@ func (c *copies) terms(timeout time.Duration) (client.Terms, error) {
 
 type kvPutCmd struct {
 	connection
-	TTL   *time.Duration `name:"ttl" placeholder:"TIME" help:"When the value expires (default: never)."`
-	Lease bool           `help:"Delete the value when the node of this agent ends."`
+	TTL   *time.Duration `name:"ttl" placeholder:"TIME" help:"Time after which the value expires (default: never)."`
+	Lease bool           `help:"Delete the value when this agent's node leaves the cluster or dies."`
 	Flags uint64         `placeholder:"N" help:"Number to store with the value."`
 	copies
 	CAS   *string `name:"cas" hidden:""`
 	File  string  `placeholder:"FILE" help:"Read the value from a file."`
 	Key   string  `arg:""`
-	Value source  `arg:"" optional:"" help:"The value; - reads it from standard input. For a value that is a dash, write -- -."`
+	Value source  `arg:"" optional:"" help:"The value, or - to read it from standard input. To store a literal dash, write -- -."`
 }
 
 func (c *kvPutCmd) Run(t *terminal) error {
@@ -174,7 +176,7 @@ func entryOf(p *api.KVPair) kvEntry {
 type kvListCmd struct {
 	reading
 	Keys  bool   `help:"Print only the keys, one per line."`
-	Start string `arg:"" optional:"" help:"Only keys that begin with this (default: all keys)."`
+	Start string `arg:"" optional:"" help:"Include only keys with this prefix (default: all keys)."`
 }
 
 func (c *kvListCmd) Run(t *terminal) error {
@@ -241,10 +243,10 @@ func printKeys(t *terminal, keys []string) error {
 type kvWatchCmd struct {
 	connection
 	onChange
-	Count int    `placeholder:"N" help:"Stop after N changes, including the values at the start."`
+	Count int    `placeholder:"N" help:"Stop after N changes. The initial values count as changes."`
 	JSON  bool   `name:"json" help:"Print one JSON object per line."`
-	Exact bool   `help:"Watch only the key START, not all keys that begin with it."`
-	Start string `arg:"" optional:"" help:"Only keys that begin with this (default: all keys)."`
+	Exact bool   `help:"Treat START as an exact key instead of a prefix."`
+	Start string `arg:"" optional:"" help:"Include only keys with this prefix (default: all keys)."`
 }
 
 func (c *kvWatchCmd) Run(t *terminal) error {

@@ -22,15 +22,16 @@ import (
 
 type kvBackupCmd struct {
 	localConnection
-	Partial    bool           `help:"Write FILE although the agent leaves out policies, tokens or prepared queries."`
-	NextWithin *time.Duration `placeholder:"TIME" help:"For a regular job: agents report backup-overdue unless the next backup with this flag follows within this time; 0 ends that."`
+	Partial    bool           `help:"Write FILE even if the agent omits policies, tokens or prepared queries from the backup."`
+	NextWithin *time.Duration `placeholder:"TIME" help:"Make agents report the problem backup-overdue unless another backup with this flag is taken within this time. Use it for scheduled backups; 0 turns the monitoring off."`
 	File       string         `arg:"" optional:"" help:"The file to write, compressed if its name ends in .gz (default: standard output)."`
 }
 
 // Help is shown below the line of the command.
 func (kvBackupCmd) Help() string {
-	return "Saves a snapshot of the KV store, in JSON: values, counters, sets, registers and external nodes, with their flags and times of expiry. " +
-		"It also has policies, tokens and prepared queries, if the token may read them. FILE is replaced only by a complete backup that was read back."
+	return "Saves a JSON snapshot of the KV store: values, counters, sets, registers and external nodes, with their flags and expiry times. " +
+		"The backup also includes policies, tokens and prepared queries if your token is allowed to read them. " +
+		"An existing FILE is replaced only after the new backup has been written completely and verified."
 }
 
 func (c *kvBackupCmd) Run(t *terminal) error {
@@ -121,22 +122,25 @@ func warnOfOldAgent(ctx context.Context, t *terminal, cl *client.Client, effect 
 type kvRestoreCmd struct {
 	connection
 	DryRun     bool   `help:"Only list what would change."`
-	KeepOthers bool   `help:"Do not delete the keys that the backup lacks."`
+	KeepOthers bool   `help:"Keep existing keys that are not in the backup."`
 	KeysOnly   bool   `help:"Leave policies, tokens and prepared queries as they are."`
-	Unrevoke   bool   `help:"Bring back policies and tokens that this cluster has revoked."`
-	UndoFile   string `placeholder:"FILE" xor:"undo" help:"Save the present state in this new file, or fail (default: a file in ~/.local/state/hearsay, if that is possible)."`
-	NoUndo     bool   `xor:"undo" help:"Do not save the present state."`
-	Cluster    string `placeholder:"ID" help:"Fail unless the agent is of this cluster."`
-	Yes        bool   `help:"Deprecated: has no effect, since a restore asks nothing."`
+	Unrevoke   bool   `help:"Also restore policies and tokens that this cluster has revoked."`
+	UndoFile   string `placeholder:"FILE" xor:"undo" help:"Save the current state to this new file before restoring, and fail if it cannot be saved (default: a file in ~/.local/state/hearsay, if possible)."`
+	NoUndo     bool   `xor:"undo" help:"Do not save the current state before restoring."`
+	Cluster    string `placeholder:"ID" help:"Fail unless the agent belongs to this cluster."`
+	Yes        bool   `help:"Deprecated: has no effect, because a restore does not ask for confirmation."`
 	JSON       bool   `name:"json" help:"Print JSON."`
-	File       source `arg:"" help:"The file of the backup, or - for standard input."`
+	File       source `arg:"" help:"The backup file, or - for standard input."`
 }
 
 // Help is shown below the line of the command.
 func (kvRestoreCmd) Help() string {
-	return "Makes the whole cluster equal to the output of \"kv backup\", which may be compressed with gzip. This deletes the keys, external nodes, policies, tokens and prepared queries that the backup lacks: try --dry-run first. " +
-		"It first saves the present state, and prints the command that goes back to it. It warns if the backup is that of another cluster. " +
-		"A malformed or truncated backup changes nothing. If a restore is interrupted, repeat it. Values with a lease are neither restored nor deleted."
+	return "Restores the whole cluster to the state saved by \"kv backup\". The file may be compressed with gzip. " +
+		"Keys, external nodes, policies, tokens and prepared queries that are not in the backup are deleted, so try --dry-run first. " +
+		"Values with a lease are neither restored nor deleted.\n\n" +
+		"The command first saves the current state, and prints a command that undoes the restore. " +
+		"It warns you if the backup comes from a different cluster. If the backup is malformed or truncated, nothing is changed. " +
+		"If a restore is interrupted, run it again."
 }
 
 func (c *kvRestoreCmd) Run(t *terminal) error {

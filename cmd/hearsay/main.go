@@ -32,61 +32,61 @@ import (
 
 // commands is where every command is mounted: one field, one type, one file.
 type commands struct {
-	Demo     demoCmd     `cmd:"" group:"Start" help:"Run a small cluster on this machine, and make nodes fail."`
+	Demo     demoCmd     `cmd:"" group:"Start" help:"Run a small cluster on this machine, and see how it handles failures."`
 	Init     initCmd     `cmd:"" group:"Start" help:"Create a cluster: its ID and its gossip encryption key (ring.key)."`
 	Setup    setupCmd    `cmd:"" group:"Start" help:"Create the keys, certificates, settings and tokens of a production cluster."`
 	Agent    agentCmd    `cmd:"" group:"Start" help:"Run an agent: gossip, health checks, HTTP and DNS."`
 	Validate validateCmd `cmd:"" group:"Start" help:"Check the settings and service definitions of an agent without starting it."`
 
 	Members    membersCmd    `cmd:"" group:"Members" help:"List the members of the cluster."`
-	Join       joinCmd       `cmd:"" group:"Members" help:"Make the agent join the cluster of other nodes."`
+	Join       joinCmd       `cmd:"" group:"Members" help:"Make the agent join a cluster through the given nodes."`
 	Leave      leaveCmd      `cmd:"" group:"Members" help:"Make the agent leave the cluster and stop."`
 	ForceLeave forceLeaveCmd `cmd:"" group:"Members" help:"Mark a dead member as left."`
-	Bootstrap  bootstrapCmd  `cmd:"" group:"Members" help:"Let an agent go on without its cluster's data."`
+	Bootstrap  bootstrapCmd  `cmd:"" group:"Members" help:"Make an agent stop waiting for its cluster's data."`
 	Meta       metaCmd       `cmd:"" group:"Members" help:"Read and write the metadata of members."`
 
-	Services      servicesCmd    `cmd:"" group:"Services" help:"List the services of the cluster, or the instances of one."`
+	Services      servicesCmd    `cmd:"" group:"Services" help:"List the cluster's services, or the instances of a service."`
 	Checks        checksCmd      `cmd:"" group:"Services" help:"List the health checks of the cluster with their results."`
 	Register      registerCmd    `cmd:"" group:"Services" help:"Register a service with the agent."`
 	Deregister    deregisterCmd  `cmd:"" group:"Services" help:"Remove a service from the agent."`
 	Check         checkCmd       `cmd:"" group:"Services" help:"Report the status of a service that has a TTL check."`
-	Maint         maintCmd       `cmd:"" group:"Services" help:"Put services into maintenance mode, or end it."`
+	Maint         maintCmd       `cmd:"" group:"Services" help:"Turn maintenance mode on or off for services."`
 	PreparedQuery storedQueryCmd `cmd:"" group:"Services" help:"Manage prepared queries, which find a service with failover to other datacenters."`
 	StoredQuery   storedQueryCmd `cmd:"" hidden:"" help:"Deprecated: the older name of hearsay prepared-query."`
 
 	KV      kvCmd      `cmd:"" group:"Data and messages" name:"kv" help:"Read, write and watch the replicated KV store."`
-	Message messageCmd `cmd:"" group:"Data and messages" help:"Send messages to members, and print those that arrive."`
+	Message messageCmd `cmd:"" group:"Data and messages" help:"Send messages to members, or print incoming messages."`
 	Event   messageCmd `cmd:"" group:"Data and messages" hidden:"" help:"Deprecated: the older name of hearsay message."`
 	Query   queryCmd   `cmd:"" group:"Data and messages" help:"Send a query to members, and print their answers."`
 	Answer  answerCmd  `cmd:"" group:"Data and messages" help:"Answer the queries that reach this agent."`
 
 	Info    infoCmd    `cmd:"" group:"Diagnosis" help:"Show the state of the agent."`
-	Doctor  doctorCmd  `cmd:"" group:"Diagnosis" help:"Find what is wrong with the cluster, or with this host."`
+	Doctor  doctorCmd  `cmd:"" group:"Diagnosis" help:"Diagnose problems with the cluster or with this host."`
 	Explain explainCmd `cmd:"" group:"Diagnosis" help:"Explain why the agent lists a member as alive, suspect or dead."`
 	Reach   reachCmd   `cmd:"" group:"Diagnosis" help:"Show which members can reach each other."`
 	RTT     rttCmd     `cmd:"" group:"Diagnosis" name:"rtt" help:"Estimate the round-trip time between two members."`
 	Lag     lagCmd     `cmd:"" group:"Diagnosis" help:"Show the replication lag of the KV store."`
 	Report  reportCmd  `cmd:"" group:"Diagnosis" help:"Report whether a request to a member succeeded."`
-	Monitor monitorCmd `cmd:"" group:"Diagnosis" help:"Show the log of the agent, at any level."`
-	Debug   debugCmd   `cmd:"" group:"Diagnosis" help:"Write an archive about the agent, for a bug report."`
+	Monitor monitorCmd `cmd:"" group:"Diagnosis" help:"Stream the agent's log, at any log level."`
+	Debug   debugCmd   `cmd:"" group:"Diagnosis" help:"Collect diagnostic data from the agent for a bug report."`
 
-	Keys         keysCmd         `cmd:"" group:"Security" help:"Rotate the key that encrypts the traffic of the cluster."`
-	Expel        expelCmd        `cmd:"" group:"Security" help:"Lock a member out by replacing the key without it."`
-	ACL          aclCmd          `cmd:"" group:"Security" name:"acl" help:"Manage the policies and tokens that say what clients may do."`
-	GatewayCerts gatewayCertsCmd `cmd:"" group:"Security" help:"Make certificates for a trial of gateways."`
+	Keys         keysCmd         `cmd:"" group:"Security" help:"Manage and rotate the gossip encryption keys."`
+	Expel        expelCmd        `cmd:"" group:"Security" help:"Lock a member out by giving all other members a new key."`
+	ACL          aclCmd          `cmd:"" group:"Security" name:"acl" help:"Manage ACL policies, roles and tokens."`
+	GatewayCerts gatewayCertsCmd `cmd:"" group:"Security" help:"Create test certificates for gateways between datacenters."`
 
-	Migrate migrateCmd `cmd:"" group:"From Consul" help:"Prepare the move from a running Consul."`
-	Mirror  mirrorCmd  `cmd:"" group:"From Consul" help:"Copy the services of a Consul agent while you replace it."`
+	Migrate migrateCmd `cmd:"" group:"From Consul" help:"Prepare a migration from a running Consul cluster."`
+	Mirror  mirrorCmd  `cmd:"" group:"From Consul" help:"Mirror a Consul agent's services during a migration."`
 
 	Sim   simCmd   `cmd:"" group:"Sizing" help:"Simulate gossip."`
 	Bench benchCmd `cmd:"" group:"Sizing" help:"Measure the cost of gossip on this machine."`
 
 	Version    versionCmd    `cmd:"" group:"This program" help:"Show the version of this program."`
-	Help       helpCmd       `cmd:"" group:"This program" help:"Show the help of a command."`
+	Help       helpCmd       `cmd:"" group:"This program" help:"Show help for a command."`
 	Completion completionCmd `cmd:"" group:"This program" help:"Print a completion script for a shell."`
 }
 
-const description = "Gossip for Go: membership, failure detection, metadata, messages and shared facts of a cluster without servers."
+const description = "Gossip for Go: membership, failure detection, metadata, messages and a replicated KV store, without central servers."
 
 // terminal holds the parts of the process that a command may use.
 type terminal struct {

@@ -18,10 +18,10 @@ import (
 
 type membersCmd struct {
 	connection
-	State []string `placeholder:"STATE" complete:"alive,suspect,dead,left" help:"Only members in these states: alive, suspect, dead, left."`
-	Node  []string `aliases:"name" placeholder:"NAME" help:"Only members with these names; * stands for any text."`
-	Tag   []string `placeholder:"KEY=VALUE" help:"Only members with this metadata; * stands for any text."`
-	Zone  string   `placeholder:"ZONE" help:"Only members of this zone."`
+	State []string `placeholder:"STATE" complete:"alive,suspect,dead,left" help:"List only members in these states: alive, suspect, dead, left."`
+	Node  []string `aliases:"name" placeholder:"NAME" help:"List only members with these names; * is a wildcard."`
+	Tag   []string `placeholder:"KEY=VALUE" help:"List only members with this metadata; * is a wildcard."`
+	Zone  string   `placeholder:"ZONE" help:"List only members in this zone."`
 	Short bool     `help:"Count the members, and list only those with a problem."`
 	Wide  bool     `help:"Print all columns, including IDs, epochs and incarnations."`
 	JSON  bool     `name:"json" help:"Print JSON."`
@@ -189,7 +189,7 @@ func note(m *api.Member) string {
 
 type joinCmd struct {
 	connection
-	Addrs []string `arg:"" name:"address" help:"host:port, host, or srv:NAME."`
+	Addrs []string `arg:"" name:"address" help:"Addresses of the nodes to join, each as host:port, host or srv:NAME."`
 }
 
 func (c *joinCmd) Run(t *terminal) error {
@@ -206,7 +206,8 @@ type leaveCmd struct{ connection }
 
 // Help is shown below the line of the command.
 func (leaveCmd) Help() string {
-	return "The agent leaves in any case. The exit code is 1 if there are other members and none has confirmed that it knows."
+	return "The agent always leaves, even if it cannot tell the cluster. " +
+		"The exit code is 1 if there are other members and none of them acknowledged the leave."
 }
 
 func (c *leaveCmd) Run(t *terminal) error {
@@ -226,7 +227,7 @@ func (c *leaveCmd) Run(t *terminal) error {
 
 type forceLeaveCmd struct {
 	connection
-	AllDead bool     `help:"Mark all members that are dead now. Make sure that they are not behind a partition."`
+	AllDead bool     `help:"Mark all currently dead members as left. First make sure that they are not merely cut off by a partition."`
 	Member  []string `arg:"" optional:"" help:"Names or IDs of dead members."`
 }
 
@@ -240,7 +241,8 @@ func (c *forceLeaveCmd) Validate() error {
 
 // Help is shown below the line of the command.
 func (forceLeaveCmd) Help() string {
-	return "The other members then stop trying to reach it. Use it only for a member that will not come back: if it runs behind a partition, this side may mistake itself for the larger side."
+	return "The other members then stop trying to reach the dead member. Use this command only for a member that will not come back. " +
+		"If the member is still running on the other side of a partition, this side may wrongly conclude that it is the majority."
 }
 
 // target is a member to be retired.

@@ -21,9 +21,9 @@ type messageCmd struct {
 
 // filter holds the flags that choose members.
 type filter struct {
-	Node []string `placeholder:"NAME" help:"Only for members with these names; * stands for any text."`
-	Tag  []string `placeholder:"KEY=VALUE" help:"Only for members with this metadata; * stands for any text."`
-	Zone string   `placeholder:"ZONE" help:"Only for members whose metadata has this zone."`
+	Node []string `placeholder:"NAME" help:"Send only to members with these names; * is a wildcard."`
+	Tag  []string `placeholder:"KEY=VALUE" help:"Send only to members with this metadata; * is a wildcard."`
+	Zone string   `placeholder:"ZONE" help:"Send only to members whose metadata places them in this zone."`
 }
 
 func (f *filter) shape() (api.Filter, error) {
@@ -60,8 +60,8 @@ type messageSendCmd struct {
 	Name string `arg:"" name:"topic" help:"Topic of the message."`
 	payload
 	filter
-	Ordered bool          `help:"Deliver it after all messages that this agent sent before."`
-	Wait    time.Duration `placeholder:"TIME" help:"Wait up to this long until all members have it; exit with 1 if some do not, or the agent is stale."`
+	Ordered bool          `help:"Deliver the message after all earlier messages from this agent."`
+	Wait    time.Duration `placeholder:"TIME" help:"Wait up to this long for all members to receive the message. Exit with code 1 if some have not received it, or if the agent is stale."`
 	JSON    bool          `name:"json" help:"Print JSON."`
 }
 

@@ -19,11 +19,11 @@ import (
 
 type messageWatchCmd struct {
 	connection
-	Names       []string      `arg:"" optional:"" name:"topic" help:"Only these topics."`
+	Names       []string      `arg:"" optional:"" name:"topic" help:"Print only messages with these topics."`
 	Members     bool          `help:"Also print members that join, leave, fail or change."`
-	ChangesOnly bool          `help:"With --members and --exec: do not run the program for the members that are there at the start."`
-	Exec        string        `placeholder:"COMMAND" help:"Run a program for each message, one at a time, with the payload as its input. For a shell write: sh -c '…'."`
-	ExecTimeout time.Duration `placeholder:"TIME" help:"Stop a command after this time (default: never)."`
+	ChangesOnly bool          `help:"With --members and --exec, do not run the program for members that are already present when the watch starts."`
+	Exec        string        `placeholder:"COMMAND" help:"Run a program for each message, one at a time, with the payload on standard input. To use a shell, write sh -c '…'."`
+	ExecTimeout time.Duration `placeholder:"TIME" help:"Stop the --exec program if it runs for longer than this (default: no limit)."`
 	Count       int           `placeholder:"N" help:"Stop after N messages."`
 	JSON        bool          `name:"json" help:"Print one JSON object per line."`
 
@@ -32,10 +32,11 @@ type messageWatchCmd struct {
 
 // Help is shown below the line of the command.
 func (messageWatchCmd) Help() string {
-	return "No shell runs the command of --exec: it is split at spaces outside of quotes. It finds the kind of the event in HEARSAY_EVENT (user, " +
-		"member-join, member-leave, member-failed or member-update), its topic or member in HEARSAY_EVENT_NAME, and also what Serf tells its handlers. " +
-		"With --members and without --count or --changes-only it first runs for each live member, as for one that joins. " +
-		"A command that fails is reported, and not run again."
+	return "The --exec command is split at unquoted spaces, and runs without a shell. " +
+		"The environment variable HEARSAY_EVENT holds the event type (user, member-join, member-leave, member-failed or member-update), and HEARSAY_EVENT_NAME holds the topic or the member's name. " +
+		"The program also receives the information that Serf passes to its event handlers.\n\n" +
+		"With --members, the program first receives a member-join event for each live member, unless you pass --count or --changes-only. " +
+		"If the program fails, the failure is reported and the event is not retried."
 }
 
 func (c *messageWatchCmd) Run(t *terminal, parsed *kong.Context) error {

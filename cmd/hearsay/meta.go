@@ -11,14 +11,14 @@ import (
 type metaCmd struct {
 	List   metaListCmd   `cmd:"" help:"List keys and values."`
 	Get    metaGetCmd    `cmd:"" help:"Print the value of a key."`
-	Set    metaSetCmd    `cmd:"" help:"Publish a value under a key of this agent."`
-	Delete metaDeleteCmd `cmd:"" help:"Delete a key of this agent."`
+	Set    metaSetCmd    `cmd:"" help:"Set a key in this agent's metadata."`
+	Delete metaDeleteCmd `cmd:"" help:"Delete a key from this agent's metadata."`
 }
 
 // owner says whose metadata is read.
 type owner struct {
 	Of   string `placeholder:"MEMBER" help:"Name or ID of the member (default: the agent itself)."`
-	Last bool   `help:"With --of: also show the last metadata of a dead member."`
+	Last bool   `help:"With --of, show the last known metadata even if the member is dead."`
 }
 
 func (o *owner) entries(ctx context.Context, cl *client.Client) ([]api.MetaEntry, error) {
@@ -85,7 +85,7 @@ type metaSetCmd struct {
 	connection
 	File  string `placeholder:"FILE" help:"Read the value from a file."`
 	Key   string `arg:""`
-	Value source `arg:"" optional:"" help:"The value; - reads it from standard input. For a value that is a dash, write -- -."`
+	Value source `arg:"" optional:"" help:"The value, or - to read it from standard input. To store a literal dash, write -- -."`
 }
 
 // valueMax is more than an agent takes, so that the agent refuses values that are too large.

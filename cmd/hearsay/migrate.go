@@ -17,14 +17,14 @@ import (
 )
 
 type migrateCmd struct {
-	Check   migrateCheckCmd   `cmd:"" help:"List what will work, what will differ and what blocks the move, with settings for the agent."`
+	Check   migrateCheckCmd   `cmd:"" help:"Report what will work, what will behave differently and what blocks the migration, and suggest agent settings."`
 	Nodes   migrateNodesCmd   `cmd:"" help:"Copy the external nodes of Consul, with their services and checks."`
 	Records migrateRecordsCmd `cmd:"" help:"Copy the policies, roles, tokens and prepared queries of Consul."`
-	Compare migrateCompareCmd `cmd:"" help:"Check that clients get the same instances, keys and rights from Consul and from hearsay."`
+	Compare migrateCompareCmd `cmd:"" help:"Check that clients get the same instances, keys and permissions from Consul and from hearsay."`
 }
 
 // consulAccess ends the help of the commands that read from Consul.
-const consulAccess = "Token and TLS for Consul come from its own variables: CONSUL_HTTP_TOKEN, CONSUL_HTTP_TOKEN_FILE, CONSUL_HTTP_AUTH, CONSUL_HTTP_SSL, " +
+const consulAccess = "To connect to Consul, the command uses Consul's environment variables: CONSUL_HTTP_TOKEN, CONSUL_HTTP_TOKEN_FILE, CONSUL_HTTP_AUTH, CONSUL_HTTP_SSL, " +
 	"CONSUL_HTTP_SSL_VERIFY, CONSUL_CACERT, CONSUL_CAPATH, CONSUL_CLIENT_CERT, CONSUL_CLIENT_KEY and CONSUL_TLS_SERVER_NAME."
 
 // both returns the clients of a Consul agent and of the hearsay agent.
@@ -47,16 +47,16 @@ func (c *connection) both(t *terminal, consul string) (*migrate.Consul, *client.
 type migrateCheckCmd struct {
 	ConfigDir string        `placeholder:"DIR" help:"Consul's configuration directory on this host (default: /etc/consul.d, if it exists)."`
 	Write     string        `placeholder:"FILE" help:"Also write the settings to this file, which must not exist, and Consul's default token to FILE.token."`
-	Writers   []string      `name:"write-networks" placeholder:"CIDR" help:"Networks of the containers and hosts that write to a Consul without ACLs, or none."`
+	Writers   []string      `name:"write-networks" placeholder:"CIDR" help:"If Consul runs without ACLs, the networks of the containers and hosts that write to it, or 'none'."`
 	JSON      bool          `name:"json" help:"Print JSON."`
-	Timeout   time.Duration `default:"20s" help:"How long to wait for each response of Consul."`
-	From      string        `arg:"" name:"address" help:"HTTP interface of the Consul agent on this host."`
+	Timeout   time.Duration `default:"20s" help:"How long to wait for each response from Consul."`
+	From      string        `arg:"" name:"address" help:"HTTP address of the Consul agent on this host."`
 }
 
 // Help is shown below the line of the command.
 func (migrateCheckCmd) Help() string {
-	return "Reads a running Consul and its configuration files, and changes nothing there. " +
-		"Exits with 1 if something blocks the move, or could not be read. " + consulAccess
+	return "Inspects a running Consul cluster and its configuration files, without changing them. " +
+		"The exit code is 1 if something blocks the migration or could not be read.\n\n" + consulAccess
 }
 
 // usualConfigDir is where Consul's packages keep its configuration.
@@ -140,13 +140,13 @@ func create(path, text string, mode os.FileMode) error {
 
 type migrateNodesCmd struct {
 	connection
-	From string `arg:"" name:"address" help:"HTTP interface of any Consul agent."`
+	From string `arg:"" name:"address" help:"HTTP address of any Consul agent."`
 }
 
 // Help is shown below the line of the command.
 func (migrateNodesCmd) Help() string {
-	return "An external node runs no agent, and was registered at /v1/catalog/register. Run this command once for each datacenter. " +
-		"It can be repeated, and removes nothing. " + consulAccess
+	return "An external node is a node that runs no agent and was registered through /v1/catalog/register. " +
+		"Run this command once for each datacenter. It is safe to repeat, and never removes anything.\n\n" + consulAccess
 }
 
 func (c *migrateNodesCmd) Run(t *terminal) error {
@@ -168,14 +168,15 @@ func (c *migrateNodesCmd) Run(t *terminal) error {
 
 type migrateRecordsCmd struct {
 	connection
-	Every time.Duration `placeholder:"TIME" help:"Go on copying at this interval, so that what Consul revokes is revoked in hearsay."`
-	From  string        `arg:"" name:"address" help:"HTTP interface of any Consul agent."`
+	Every time.Duration `placeholder:"TIME" help:"Keep copying at this interval, so that revocations in Consul also take effect in hearsay."`
+	From  string        `arg:"" name:"address" help:"HTTP address of any Consul agent."`
 }
 
 // Help is shown below the line of the command.
 func (migrateRecordsCmd) Help() string {
-	return "Tokens keep their secrets. Run this command for each datacenter. " +
-		"When it is repeated, it also deletes the copies of what Consul no longer has. It exits with 1 if something cannot be copied. " + consulAccess
+	return "Copied tokens keep their secrets. Run this command for each datacenter. " +
+		"If you run it again, it also deletes its copies of records that have since been deleted from Consul. " +
+		"The exit code is 1 if something cannot be copied.\n\n" + consulAccess
 }
 
 func (c *migrateRecordsCmd) Run(t *terminal) error {
@@ -224,14 +225,15 @@ func (c *migrateRecordsCmd) copy(t *terminal, from *migrate.Consul, to *client.C
 
 type migrateCompareCmd struct {
 	connection
-	Wait time.Duration `placeholder:"TIME" help:"Compare again until there is no difference, for at most this long."`
-	From string        `arg:"" name:"address" help:"HTTP interface of any Consul agent."`
+	Wait time.Duration `placeholder:"TIME" help:"Repeat the comparison for up to this long, until there are no differences."`
+	From string        `arg:"" name:"address" help:"HTTP address of any Consul agent."`
 }
 
 // Help is shown below the line of the command.
 func (migrateCompareCmd) Help() string {
-	return "Compares the passing instances of each service by node, ID, address, port and tags, each key of Consul by value and flags, and its policies, roles, tokens and prepared queries. " +
-		"It prints the differences, and exits with 1 if there are any. " + consulAccess
+	return "Compares the passing instances of each service by node, ID, address, port and tags. " +
+		"It also compares the value and flags of each key in Consul, and Consul's policies, roles, tokens and prepared queries. " +
+		"It prints the differences, and exits with code 1 if there are any.\n\n" + consulAccess
 }
 
 func (c *migrateCompareCmd) Run(t *terminal) error {

@@ -11,17 +11,17 @@ import (
 type mirrorCmd struct {
 	connection
 	Every time.Duration `default:"1s" help:"How often to copy the services."`
-	Back  bool          `help:"Also copy to Consul what has moved to hearsay, for clients that still ask Consul."`
+	Back  bool          `help:"Also copy services that have moved to hearsay back to Consul, for clients that still query Consul."`
 	Once  bool          `help:"Copy the services once, and stop."`
-	From  string        `arg:"" name:"address" help:"HTTP interface of a Consul agent on this host."`
+	From  string        `arg:"" name:"address" help:"HTTP address of a Consul agent on this host."`
 }
 
 // Help is shown below the line of the command.
 func (mirrorCmd) Help() string {
-	return "Copies the services of a Consul agent, with their status and the metadata of the node, to the hearsay agent for as long as this command runs. " +
-		"For services that both read from a file it copies TTL reports and maintenance. " +
-		"Run it beside each Consul agent, until it prints \"mirrored: 0 services\" and no checks. " +
-		"What it has copied becomes critical a minute after it has stopped. " + consulAccess
+	return "Continuously copies a Consul agent's services, their status and the node's metadata to the hearsay agent. " +
+		"If both agents load a service from a file, the command copies that service's TTL updates and maintenance mode. " +
+		"Run it alongside each Consul agent until it prints \"mirrored: 0 services\" and reports no checks. " +
+		"Mirrored services become critical one minute after the command stops.\n\n" + consulAccess
 }
 
 func (c *mirrorCmd) Run(t *terminal) error {

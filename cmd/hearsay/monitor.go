@@ -15,7 +15,9 @@ type monitorCmd struct {
 
 // Help is shown below the line of the command.
 func (monitorCmd) Help() string {
-	return "Prints the log of the agent from now on, until interrupted. With --log-level debug it also prints lines that the agent's own log leaves out. The agent's own log does not change."
+	return "Prints new lines of the agent's log until interrupted. " +
+		"With --log-level debug, it also prints lines below the agent's configured log level. " +
+		"This does not affect what the agent writes to its own log."
 }
 
 func (c *monitorCmd) Run(t *terminal) error {

@@ -18,7 +18,7 @@ const (
 	referenceCommand = "UPDATE_SCRIPTS=1 go test ./cmd/hearsay -run Reference"
 	referenceHead    = "<!-- Generated from the help texts by: " + referenceCommand + " -->\n\n" +
 		"# Commands\n\n" +
-		"This page has the text of `hearsay COMMAND --help`. The exit code is 0 for success, 1 for failure, and 2 for wrong usage.\n"
+		"This page contains the text of `hearsay COMMAND --help`. The exit code is 0 for success, 1 for failure, and 2 for a usage error.\n"
 	// jsonRow is the same for dozens of commands, so their usage line stands for it.
 	jsonRow = "| `--json` | Print JSON. |"
 )
@@ -85,10 +85,10 @@ func (r *reference) command(level, name string, n *kong.Node) {
 	case strings.HasPrefix(n.Help, "Deprecated"):
 		return
 	case name == "hearsay agent":
-		r.WriteString("\n[Settings](settings.md) has its flags, the configuration file and signals.\n")
+		r.WriteString("\nSee [Settings](settings.md) for the agent's flags, configuration file and signals.\n")
 		return
 	case name == "hearsay sim":
-		r.WriteString("\n[The simulator](simulator.md) describes its subcommands, and `--help` their flags.\n")
+		r.WriteString("\n[The simulator](simulator.md) describes the subcommands. Run a subcommand with `--help` to list its flags.\n")
 		return
 	}
 	usage, rows := name, []string(nil)

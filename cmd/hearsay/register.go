@@ -19,12 +19,12 @@ type registerCmd struct {
 	ID       string            `placeholder:"ID" help:"ID of the instance, unique on its node (default: NAME)."`
 	Address  string            `placeholder:"HOST" help:"Address of the service (default: the address of the node)."`
 	Port     int               `help:"Port of the service."`
-	Tag      []string          `placeholder:"TAG" help:"Tags by which clients can choose it."`
+	Tag      []string          `placeholder:"TAG" help:"Tags that clients can use to filter instances."`
 	Meta     map[string]string `placeholder:"KEY=VALUE" help:"Metadata of the instance."`
-	Check    []string          `placeholder:"URL" help:"What to check: http://, https://, tcp://, udp:// or grpc://."`
+	Check    []string          `placeholder:"URL" help:"URL for the health check, starting with http://, https://, tcp://, udp:// or grpc://."`
 	Interval string            `default:"10s" help:"How often to run the check."`
-	TTL      string            `name:"ttl" placeholder:"TIME" help:"Instead of --check: the application reports its own status, at least this often, as with hearsay check."`
-	File     string            `placeholder:"FILE" help:"Register the services in a file of JSON or HCL; - reads standard input."`
+	TTL      string            `name:"ttl" placeholder:"TIME" help:"Use a TTL check instead of --check. The application must report its own status at least this often, for example with hearsay check."`
+	File     string            `placeholder:"FILE" help:"Register the services defined in this JSON or HCL file; - reads standard input."`
 	Name     string            `arg:"" optional:"" help:"Name of the service."`
 }
 

@@ -16,10 +16,10 @@ import (
 type servicesCmd struct {
 	connection
 	onChange
-	JSON    bool     `name:"json" help:"Print JSON: the tags of each service, or the instances of one."`
+	JSON    bool     `name:"json" help:"Print JSON: the tags of each service or, if NAME is given, the instances of that service."`
 	Counts  bool     `help:"Print the counts of instances by status as JSON."`
-	Passing bool     `help:"With --exec and NAME: only instances whose checks all pass."`
-	Tag     []string `placeholder:"TAG" sep:"none" help:"With --exec and NAME: only instances with this tag."`
+	Passing bool     `help:"With --exec and NAME, include only instances whose checks all pass."`
+	Tag     []string `placeholder:"TAG" sep:"none" help:"With --exec and NAME, include only instances with this tag."`
 	Name    string   `arg:"" optional:"" help:"Show the instances of this service."`
 }
 
@@ -134,8 +134,8 @@ func brief(text string, most int) string {
 
 type checksCmd struct {
 	reading
-	Status string `enum:"any,passing,warning,critical" default:"any" help:"Only checks with this status: ${enum}."`
-	Node   string `placeholder:"MEMBER" help:"Only checks of this node: a name or an ID."`
+	Status string `enum:"any,passing,warning,critical" default:"any" help:"List only checks with this status: ${enum}."`
+	Node   string `placeholder:"MEMBER" help:"List only the checks of the node with this name or ID."`
 }
 
 func (c *checksCmd) Run(t *terminal) error { return showTable(t, c.reading, c.read, checkRows) }
@@ -167,7 +167,7 @@ func checkRows(checks []api.HealthCheck) [][]string {
 
 type deregisterCmd struct {
 	connection
-	ID string `arg:"" help:"ID of a service of this agent."`
+	ID string `arg:"" help:"ID of a service registered on this agent."`
 }
 
 func (c *deregisterCmd) Run(t *terminal) error {
@@ -184,14 +184,14 @@ func (c *connection) tell(t *terminal, done string, call func(context.Context, *
 
 type maintCmd struct {
 	On    maintOnCmd  `cmd:"" help:"Hide a service, or all services of this node, from clients."`
-	Off   maintOffCmd `cmd:"" help:"End the maintenance."`
-	Drain drainCmd    `cmd:"" help:"Hide a service from clients, and deregister it after a while."`
+	Off   maintOffCmd `cmd:"" help:"Turn maintenance mode off."`
+	Drain drainCmd    `cmd:"" help:"Hide a service from clients, and deregister it after a delay."`
 }
 
 type maintOnCmd struct {
 	connection
-	Reason string `placeholder:"TEXT" help:"Reason to show to others."`
-	ID     string `arg:"" optional:"" help:"ID of a service of this agent (default: all of the node)."`
+	Reason string `placeholder:"TEXT" help:"Reason for the maintenance, which other operators can see."`
+	ID     string `arg:"" optional:"" help:"ID of a service registered on this agent (default: all services of the node)."`
 }
 
 func (c *maintOnCmd) Run(t *terminal) error {
@@ -202,7 +202,7 @@ func (c *maintOnCmd) Run(t *terminal) error {
 
 type maintOffCmd struct {
 	connection
-	ID string `arg:"" optional:"" help:"ID of a service of this agent (default: the node itself)."`
+	ID string `arg:"" optional:"" help:"ID of a service registered on this agent (default: the node itself)."`
 }
 
 func (c *maintOffCmd) Run(t *terminal) error {
@@ -213,8 +213,8 @@ func (c *maintOffCmd) Run(t *terminal) error {
 
 type drainCmd struct {
 	connection
-	After string `default:"30s" help:"How long it stays registered."`
-	ID    string `arg:"" help:"ID of a service of this agent."`
+	After string `default:"30s" help:"How long to wait before deregistering the service."`
+	ID    string `arg:"" help:"ID of a service registered on this agent."`
 }
 
 func (c *drainCmd) Run(t *terminal) error {

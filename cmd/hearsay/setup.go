@@ -29,8 +29,8 @@ import (
 )
 
 type setupCmd struct {
-	Cluster setupClusterCmd `cmd:"" help:"Create the ring key, the CA and the settings of a cluster."`
-	Host    setupHostCmd    `cmd:"" help:"Print a tar archive for /etc/hearsay of a host, with a new certificate."`
+	Cluster setupClusterCmd `cmd:"" help:"Create the gossip encryption key, the CA and the settings of a cluster."`
+	Host    setupHostCmd    `cmd:"" help:"Issue a certificate for a host, and write the files for its /etc/hearsay to standard output as a tar archive."`
 	Tokens  setupTokensCmd  `cmd:"" help:"Create tokens for operators and Prometheus, and allow service discovery without a token."`
 }
 
@@ -59,7 +59,7 @@ token-file = "/etc/hearsay/management.token"
 // clusterDir is the directory in which an operator keeps the files of a cluster. No command takes
 // anything from them, so each command can be repeated.
 type clusterDir struct {
-	Dir string `required:"" placeholder:"DIR" help:"Directory with the files of the cluster."`
+	Dir string `required:"" placeholder:"DIR" help:"Directory that holds the cluster's keys, certificates and settings."`
 }
 
 func (d *clusterDir) path(name string) string { return filepath.Join(d.Dir, name) }
@@ -92,11 +92,12 @@ func (d *clusterDir) create(t *terminal, name string, content func() ([]byte, er
 
 type setupClusterCmd struct {
 	clusterDir
-	Join []string `required:"" placeholder:"HOST" sep:"none" help:"Seeds for all hosts: a few of the hosts."`
+	Join []string `required:"" placeholder:"HOST" sep:"none" help:"Addresses of a few hosts that all hosts use as seeds."`
 }
 
 func (setupClusterCmd) Help() string {
-	return "Files that exist are kept, such as the ring.key of a running cluster, or your own ca.pem and ca.key. The CA is valid for ten years."
+	return "The command keeps existing files, such as the ring.key of a running cluster or your own ca.pem and ca.key. " +
+		"A newly created CA is valid for ten years."
 }
 
 func (c *setupClusterCmd) Run(t *terminal) error {
@@ -171,11 +172,14 @@ func (d *clusterDir) authority(now time.Time) (*tlsfiles.Authority, error) {
 type setupHostCmd struct {
 	connection
 	clusterDir
-	Names []string `arg:"" name:"name" help:"Names and IP addresses by which clients reach this one host, its own name first. A gateway also needs gateway.DATACENTER.consul."`
+	Names []string `arg:"" name:"name" help:"Host names and IP addresses that clients use to reach the host, starting with its own name. A gateway also needs the name gateway.DATACENTER.consul."`
 }
 
 func (setupHostCmd) Help() string {
-	return "Unpack the archive as root. The certificate is valid for a year. A host keeps the further names that it has got, until you take them from NAME.names in the directory. A ring.key that lacks the key of the cluster is refused. To find that out, the command asks the agent at --http, or else the seeds, with operator.token."
+	return "Unpack the archive as root. The certificate is valid for one year. " +
+		"A host's additional names are saved in NAME.names in the cluster directory, and are included in later certificates until you remove them from that file.\n\n" +
+		"The command refuses to package a ring.key that does not contain the cluster's current key. " +
+		"To check this, it uses operator.token to query the agent at --http, or otherwise the seeds."
 }
 
 var (
@@ -365,7 +369,9 @@ type setupTokensCmd struct {
 }
 
 func (setupTokensCmd) Help() string {
-	return "operator.token may do everything. prometheus.token may read metrics, services and nodes. The run that creates both policies, discover and metrics, also lets DNS and requests without a token read services and nodes. A policy that exists with other rules is refused. Files whose token is valid are kept."
+	return "The token in operator.token has full access. The token in prometheus.token can read metrics, services and nodes. " +
+		"If the command creates both of its policies, 'discover' and 'metrics', it also allows DNS queries and requests without a token to read services and nodes. " +
+		"It fails if one of these policies already exists with different rules. Existing files that contain a valid token are kept."
 }
 
 func (c *setupTokensCmd) Run(t *terminal) error {

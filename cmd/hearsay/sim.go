@@ -14,10 +14,10 @@ import (
 type simCmd struct {
 	Spread  spreadcmd.Spread   `cmd:"" help:"Simulate how a rumor spreads in rounds, and compare it with theory."`
 	Cluster clustercmd.Cluster `cmd:"" help:"Simulate many nodes that run the real protocol, in virtual time."`
-	Swarm   swarmcmd.Swarm     `cmd:"" help:"Search for faults that break the protocol, and save those that do."`
-	Replay  swarmcmd.Replay    `cmd:"" help:"Run a schedule of faults from a file."`
+	Swarm   swarmcmd.Swarm     `cmd:"" help:"Test the protocol with random fault schedules, and save the schedules that break it."`
+	Replay  swarmcmd.Replay    `cmd:"" help:"Replay a fault schedule from a file."`
 	Plan    clustercmd.Plan    `cmd:"" help:"Estimate how a cluster will behave before you build it."`
-	Page    simPageCmd         `cmd:"" help:"Write a web page that shows how gossip spreads, for any web server."`
+	Page    simPageCmd         `cmd:"" help:"Write a static web page that shows how gossip spreads."`
 }
 
 type simPageCmd struct {
@@ -26,7 +26,8 @@ type simPageCmd struct {
 
 // Help explains the command, for --help.
 func (*simPageCmd) Help() string {
-	return "The page is the explorer of the dashboard (/ui/sim/ of each agent). It needs no agent, and sends no requests to a server."
+	return "The page is the gossip explorer that every agent serves at /ui/sim/. " +
+		"It runs entirely in the browser and needs no agent, so any web server can host it."
 }
 
 func (c *simPageCmd) Run(t *terminal) error {

@@ -16,24 +16,24 @@ import (
 )
 
 type storedQueryCmd struct {
-	Create  storedQueryCreateCmd  `cmd:"" help:"Store a query, and print its ID."`
+	Create  storedQueryCreateCmd  `cmd:"" help:"Create a prepared query, and print its ID."`
 	List    storedQueryListCmd    `cmd:"" help:"List the prepared queries."`
-	Explain storedQueryExplainCmd `cmd:"" help:"Show which query answers a name, and which instances it finds."`
+	Explain storedQueryExplainCmd `cmd:"" help:"Show which prepared query matches a name, and which instances it returns."`
 	Delete  storedQueryDeleteCmd  `cmd:"" help:"Delete a prepared query."`
 }
 
 type storedQueryCreateCmd struct {
 	connection
 	Service     string            `placeholder:"NAME" help:"Service to look up (default: the name of the query; for a template, the rest of the name after the prefix)."`
-	Tag         []string          `placeholder:"TAG" sep:"none" help:"Tag that instances must have; !TAG excludes them."`
-	NodeMeta    map[string]string `placeholder:"KEY=VALUE" mapsep:"none" help:"Metadata that their nodes must have, such as zone=a."`
+	Tag         []string          `placeholder:"TAG" sep:"none" help:"Tag that instances must have. Use !TAG to exclude instances with that tag."`
+	NodeMeta    map[string]string `placeholder:"KEY=VALUE" mapsep:"none" help:"Metadata that an instance's node must have, such as zone=a."`
 	ServiceMeta map[string]string `placeholder:"KEY=VALUE" mapsep:"none" help:"Metadata that instances must have."`
-	OnlyPassing bool              `help:"Leave out instances with warnings."`
-	Near        string            `placeholder:"NODE" help:"Put the instances nearest to a node first; _agent is the agent that is asked, and _ip the client."`
-	TTL         time.Duration     `name:"ttl" placeholder:"DURATION" help:"How long DNS clients may cache the answer."`
+	OnlyPassing bool              `help:"Exclude instances whose status is warning."`
+	Near        string            `placeholder:"NODE" help:"Sort instances by their distance from this node. Use _agent for the agent that handles the request, or _ip for the client."`
+	TTL         time.Duration     `name:"ttl" placeholder:"DURATION" help:"How long DNS clients may cache the response."`
 	Nearest     int               `placeholder:"N" help:"If no instance is healthy, try the N nearest datacenters."`
-	Failover    []string          `placeholder:"DATACENTER" help:"Then try these datacenters, in this order."`
-	Template    bool              `help:"Answer all names that begin with the name, which may be empty."`
+	Failover    []string          `placeholder:"DATACENTER" help:"Datacenters to fail over to, in order, after any that --nearest selects."`
+	Template    bool              `help:"Create a template, which matches every name that has the query's name as a prefix. The prefix may be empty."`
 	Regexp      string            `placeholder:"RE" help:"Regular expression that a template matches against the name."`
 	Name        string            `arg:"" help:"Name of the query, as in NAME.query.consul."`
 }
@@ -106,7 +106,7 @@ func queryFailover(f api.QueryFailover) string {
 type storedQueryExplainCmd struct {
 	connection
 	JSON bool   `name:"json" help:"Print the query as JSON, and do not run it."`
-	Name string `arg:"" help:"Name as a client asks for it, or an ID."`
+	Name string `arg:"" help:"The name that a client would look up, or the ID of a query."`
 }
 
 func (c *storedQueryExplainCmd) Run(t *terminal) error {

@@ -20,12 +20,13 @@ import (
 
 type kvExportCmd struct {
 	connection
-	Start string `arg:"" optional:"" help:"Only keys that begin with this (default: all keys)."`
+	Start string `arg:"" optional:"" help:"Include only keys with this prefix (default: all keys)."`
 }
 
 // Help is shown below the line of the command.
 func (kvExportCmd) Help() string {
-	return "Prints all keys and values as they are at one moment, in the JSON of Consul's \"kv export\", one key per line. It leaves out counters, sets, registers and external nodes, which \"kv backup\" has."
+	return "Prints a point-in-time snapshot of all keys and values, one key per line, in the JSON format of Consul's \"kv export\". " +
+		"The export omits counters, sets, registers and external nodes; use \"kv backup\" to include them."
 }
 
 func (c *kvExportCmd) Run(t *terminal) error {
@@ -46,16 +47,16 @@ func (c *kvExportCmd) Run(t *terminal) error {
 
 type kvImportCmd struct {
 	connection
-	Prefix string `placeholder:"PREFIX" help:"Write the keys below this prefix."`
+	Prefix string `placeholder:"PREFIX" help:"Add this prefix to the imported keys."`
 	JSON   bool   `name:"json" help:"Print JSON."`
 	Data   source `arg:"" help:"The JSON itself, @FILE, or - for standard input."`
 }
 
 // Help is shown below the line of the command.
 func (kvImportCmd) Help() string {
-	return "Reads the output of \"kv export\", of hearsay or of Consul. All other keys stay as they are. If an import is interrupted, repeat it. " +
-		"Values with a time to live keep the time at which they expire. Values with a lease are left out. " +
-		"Keys above 512 bytes and values above 512 KiB cannot be stored: the command lists them, imports the others, and exits with 1."
+	return "Reads the output of hearsay's or Consul's \"kv export\". Keys that are not in the export are left unchanged. " +
+		"If an import is interrupted, run it again. Values with a TTL keep their original expiry time, and values with a lease are skipped. " +
+		"If a key is longer than 512 bytes or a value is larger than 512 KiB, the command reports that entry, imports the rest, and exits with code 1."
 }
 
 func (c *kvImportCmd) Run(t *terminal) error {

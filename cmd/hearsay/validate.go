@@ -15,15 +15,16 @@ import (
 // validateCmd takes all settings of the agent, from the same places.
 type validateCmd struct {
 	agentCmd
-	Strict bool     `help:"Exit with 1 after warnings, too."`
+	Strict bool     `help:"Exit with code 1 if there are warnings."`
 	Paths  []string `arg:"" optional:"" name:"path" help:"Check only these files or directories of service definitions."`
 }
 
 // Help is shown below the line of the command.
 func (validateCmd) Help() string {
-	return "Takes the flags, variables and configuration file of hearsay agent. It checks them, the key, tokens and certificates that they name, " +
-		"and the definitions in --service-dir. It opens no port and writes nothing, so it can run beside the agent. " +
-		"Exits with 2 if there is a mistake, and prints each with its file and line."
+	return "Accepts the same flags, environment variables and configuration file as hearsay agent. " +
+		"It checks the settings, the key, token and certificate files that they refer to, and the service definitions in --service-dir. " +
+		"It opens no ports and writes nothing, so it is safe to use while the agent is running. " +
+		"If it finds errors, it prints each error with its file and line, and exits with code 2."
 }
 
 // check returns what is wrong with the settings, and with the files without which the agent does not start.

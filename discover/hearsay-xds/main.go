@@ -26,11 +26,11 @@ import (
 // settings are the flags of the command.
 type settings struct {
 	Listen     string   `default:"127.0.0.1:18000" placeholder:"HOST:PORT" env:"HEARSAY_XDS" help:"Address on which Envoy can connect. The traffic is not encrypted (default ${default})."`
-	HTTP       string   `name:"http" default:"127.0.0.1:8500" placeholder:"HOST:PORT" env:"HEARSAY_HTTP" help:"HTTP interface of the agent: host:port, https://host:port or unix:///path (default ${default})."`
-	TokenFile  string   `placeholder:"FILE" env:"HEARSAY_TOKEN_FILE" help:"File with the token, if the agent requires one for reads."`
-	CAFile     string   `name:"ca-file" placeholder:"FILE" env:"HEARSAY_CA_FILE" help:"CAs that may sign the certificate of the agent (default: those of the system)."`
-	ClientCert string   `placeholder:"FILE" env:"HEARSAY_CLIENT_CERT" help:"Client certificate, for an agent that requires one."`
-	ClientKey  string   `placeholder:"FILE" env:"HEARSAY_CLIENT_KEY" help:"Private key of that certificate (default: in the same file)."`
+	HTTP       string   `name:"http" default:"127.0.0.1:8500" placeholder:"HOST:PORT" env:"HEARSAY_HTTP" help:"Address of the agent's HTTP API: host:port, https://host:port or unix:///path (default ${default})."`
+	TokenFile  string   `placeholder:"FILE" env:"HEARSAY_TOKEN_FILE" help:"File containing the token, if the agent requires a token for reads."`
+	CAFile     string   `name:"ca-file" placeholder:"FILE" env:"HEARSAY_CA_FILE" help:"CA certificates for verifying the agent's certificate (default: the system's CAs)."`
+	ClientCert string   `placeholder:"FILE" env:"HEARSAY_CLIENT_CERT" help:"TLS client certificate, if the agent requires client authentication."`
+	ClientKey  string   `placeholder:"FILE" env:"HEARSAY_CLIENT_KEY" help:"Private key for the certificate (default: read from the certificate file)."`
 	Service    []string `placeholder:"NAME" help:"Serve only this service; may be repeated."`
 }
 

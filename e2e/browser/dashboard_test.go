@@ -36,11 +36,11 @@ func TestDashboard(t *testing.T) {
 	p.visit("facts/config/", hostile)
 	p.visit("facts/config/"+escaped(hostile), "Written by n1")
 	p.accessible("facts")
-	p.visit("member/n1", hostile, "This agent never had a reason to suspect it.")
+	p.visit("member/n1", hostile, "This agent has never suspected this member.")
 	p.accessible("member")
 	p.visit("gossip", "Packets sent per second")
 	p.accessible("gossip")
-	p.visit("events", "n1 set the fact config/"+hostile)
+	p.visit("events", "n1 set the key config/"+hostile)
 	first.put(t, "/v1/hearsay/messages/deploy", hostile)
 	p.shows(`n1 sent the message "deploy": ` + hostile)
 	first.put(t, "/v1/agent/service/register", `{"Name": "mail", "ID": `+quote(hostile)+`}`)
@@ -56,7 +56,7 @@ func TestDashboard(t *testing.T) {
 	}
 	p.visit("", "and 11 other checks")
 	victim.Kill()
-	p.shows("It does not answer any member.")
+	p.shows("It is not responding to any member.")
 	p.shows("This service has no healthy instance left: 1 lost.")
 	p.wait("a dead host is one line, and so is its service backup", `document.querySelectorAll(".troubles li").length === 4 && !document.querySelector(".troubles").innerText.includes("disk")`)
 	p.visit("member/"+victim.name, "It is dead")
@@ -70,7 +70,7 @@ func TestDashboard(t *testing.T) {
 	p.visit("")
 	p.setAway(true)
 	first.Kill()
-	p.shows("The agent does not answer")
+	p.shows("The agent is not responding")
 	for i, arg := range first.args {
 		if arg == "--http" {
 			first.args[i+1] = first.http

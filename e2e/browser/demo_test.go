@@ -43,8 +43,8 @@ func TestDemo(t *testing.T) {
 	call(p, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{Width: 1360, Height: 820, DeviceScaleFactor: 1})
 	p.shows("ada sees 30 live members")
 	t.Logf("30 members after %v", time.Since(began).Round(time.Millisecond))
-	p.shows("None is in charge")
-	p.drawn(`sets the fact "demo/greeting" to "hello 1"`, 30) // without a click
+	p.shows("with no leader")
+	p.drawn(`sets the key "demo/greeting" to "hello 1"`, 30) // without a click
 	p.shows("from peer to peer")
 	p.accessible("demo")
 	still := []*emulation.MediaFeature{{Name: "prefers-reduced-motion", Value: "reduce"}} // paths appear at once
@@ -58,7 +58,7 @@ func TestDemo(t *testing.T) {
 	p.press("kill", "bob has crashed")
 	p.shows("1 lost")
 	p.visit("", "ada sees 29 live members")
-	p.shows("It does not answer any member.")
+	p.shows("It is not responding to any member.")
 	p.drawn("bob is declared dead", 29)
 	p.press("restart", "bob is back")
 	p.shows("ada sees 30 live members")
@@ -66,7 +66,7 @@ func TestDemo(t *testing.T) {
 	p.press("pause", "cleo is paused")
 	p.wait("cleo needs attention", `document.querySelector(".troubles").innerText.includes("cleo")`)
 	p.shows("ada sees 29 live members")
-	p.press("resume", "cleo goes on")
+	p.press("resume", "cleo has resumed")
 	p.shows("ada sees 30 live members")
 	p.press("cut", "The network is partitioned")
 	p.shows("The network may be partitioned")
@@ -77,7 +77,7 @@ func TestDemo(t *testing.T) {
 	p.drawn(`ada sets the fact`, 30)
 	p.wait("the repair is drawn", `document.querySelector(".tree .edge.repair") !== null`)
 	p.shows("ada sees 30 live members")
-	p.press("overload", "Another program fills the link")
+	p.press("overload", "Another program saturates the link")
 	p.shows("30 of 30 nodes are overloaded")
 	p.shows("All nodes have recovered")
 	p.shows("ada sees 30 live members")
@@ -88,7 +88,7 @@ func TestDemo(t *testing.T) {
 	p.setAway(true) // a refusal is an error on the console
 	p.press("kill", "it serves this page")
 	p.setAway(false)
-	p.visit("events", `"demo": hello`, "ada set the fact demo/greeting = hello 5", "bob registered the service web")
+	p.visit("events", `"demo": hello`, "ada set the key demo/greeting = hello 5", "bob registered the service web")
 	p.blameless()
 }
 

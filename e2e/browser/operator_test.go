@@ -65,7 +65,7 @@ func (p *page) setsMaintenance(a *agent) {
 			p.t.Errorf("%s: maintenance mode has not ended: %s", page, checks)
 		}
 	}
-	p.visit("member/n2", "on the page of the node's own agent")
+	p.visit("member/n2", "use the dashboard of the node's own agent")
 }
 
 // editsKeys creates, finds, edits and deletes keys whose names a path could get wrong.
@@ -118,7 +118,7 @@ func (p *page) editsKeys(a *agent) {
 		holds(key, "edited 7")
 		p.click("[name=delete]")
 		p.confirm()
-		p.shows("It has no value.")
+		p.shows("This key has no value.")
 		holds(key)
 	}
 	a.send(p.t, http.MethodPost, "/v1/hearsay/kv/restore?keep-others", `{"hearsay_backup": 1, "entries": [{"key": "totals/deep/Hits", "type": "counter", "value": "50"}]}`)

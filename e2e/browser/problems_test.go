@@ -25,7 +25,7 @@ func TestDashboardShowsProblems(t *testing.T) {
 	p.shows("disk-failing, critical, since ")
 	p.shows(hostile)
 	p.shows("Free some space")
-	p.shows("The problems of this agent, at the top of the page.")
+	p.shows("See this agent's problems at the top of the page.")
 	p.accessible("problem")
 
 	if err := os.Rename(data+".away", data); err != nil {

@@ -33,7 +33,7 @@ func TestThePageNamesAnotherAgentsProblemAndItsOwnSilence(t *testing.T) {
 		}
 	}
 	signal(syscall.SIGSTOP)
-	p.shows("The agent does not answer")
+	p.shows("The agent is not responding")
 	signal(syscall.SIGCONT)
 	p.shows("n1 sees 2 live members")
 	p.shows("token-invalid: the default token is unknown")

@@ -169,7 +169,7 @@ export class Cluster extends EventTarget {
 	 */
 	#note(before, now) {
 		if (before ? before.state !== now.state : now.state !== "alive") {
-			this.news.push({ time: now.since, kind: kinds[now.state], member: now, by: now.accuser, reason: now.state === "dead" ? "nobody reached it" : "goodbye" });
+			this.news.push({ time: now.since, kind: kinds[now.state], member: now, by: now.accuser, reason: now.state === "dead" ? "no member could reach it" : "goodbye" });
 			this.news.splice(0, this.news.length - newsMax);
 		}
 	}
@@ -242,10 +242,10 @@ export function byMood(cluster) {
 export function troubleOf(m, all) {
 	const accuser = all.get(m.accuser ?? "")?.name;
 	switch (true) {
-	case m.unreachable: return "Nobody reaches it. It may be dead, or behind a partition.";
+	case m.unreachable: return "No member can reach this node. It may be dead, or behind a partition.";
 	case m.state === "suspect": return accuser ? `${accuser} could not reach it.` : "It could not be reached.";
-	case m.held: return "It went missing together with many others, perhaps in a partition.";
-	case m.state === "dead": return "It does not answer any member.";
+	case m.held: return "It became unreachable together with many other members, possibly because of a partition.";
+	case m.state === "dead": return "It is not responding to any member.";
 	case m.conflict: return "Another member has the same name.";
 	case m.flapping: return "It is flapping.";
 	case Boolean(m.degraded): return `It is alive, but degraded (${m.degraded}).`;

@@ -117,7 +117,7 @@ export function confirmed({ title, text, verb, fields = [], danger }, change) {
 			await change();
 			dialog.close("done");
 		} catch (error) {
-			problem.textContent = error instanceof Refused ? error.message : "The agent does not answer. The change may or may not have been made.";
+			problem.textContent = error instanceof Refused ? error.message : "The agent is not responding. The change may or may not have been made.";
 			go.disabled = false;
 		}
 	});
@@ -135,7 +135,7 @@ export function confirmed({ title, text, verb, fields = [], danger }, change) {
 export class Maintenance {
 	#on = false;
 	#button = h("button", { type: "button", class: "plain", name: "maintenance", hidden: true });
-	#hint = h("small", { class: "quiet", hidden: true }, "Maintenance mode is set on the page of the node's own agent.");
+	#hint = h("small", { class: "quiet", hidden: true }, "To change maintenance mode, use the dashboard of the node's own agent.");
 	element = h("span", { class: "aside" }, this.#button, this.#hint);
 
 	/**

@@ -28,7 +28,7 @@ const pages = {
 	"": clusterPage, members: membersPage, member: memberPage, services: servicesPage, service: servicePage, instance: instancePage,
 	facts: factsPage, events: eventsPage, gossip: gossipPage, health: gossipPage, // its former address
 };
-const links = [["", "Cluster"], ["services", "Services"], ["facts", "Facts"], ["events", "Events"], ["gossip", "Gossip"]];
+const links = [["", "Cluster"], ["services", "Services"], ["facts", "KV store"], ["events", "Events"], ["gossip", "Gossip"]];
 
 /** @param {string} id */
 const element = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
@@ -70,7 +70,7 @@ async function open() {
 	} catch (error) {
 		if (!signal.aborted) {
 			failed = !(error instanceof Refused);
-			root.replaceChildren(h("p", { class: "empty", role: "alert" }, error instanceof Refused ? error.message : "The agent does not answer."));
+			root.replaceChildren(h("p", { class: "empty", role: "alert" }, error instanceof Refused ? error.message : "The agent is not responding."));
 		}
 	}
 }
@@ -85,7 +85,7 @@ function showLink() {
 	const link = element("link");
 	const info = cluster.pulse?.info;
 	link.classList.toggle("lost", !cluster.linked);
-	const text = !cluster.linked ? "The agent does not answer" : info ? `${info.self.name} sees ${counted(info.counts.alive, "live member")}` : "";
+	const text = !cluster.linked ? "The agent is not responding" : info ? `${info.self.name} sees ${counted(info.counts.alive, "live member")}` : "";
 	if (link.textContent !== text) {
 		link.textContent = text;
 	}

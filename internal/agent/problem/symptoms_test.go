@@ -153,11 +153,11 @@ func TestSymptomsHaveEachWarningOfTheLog(t *testing.T) {
 const introduction = `<!-- Generated from internal/agent/problem/symptoms.txt. -->
 # Symptoms
 
-All that hearsay reports as wrong. Search this page for what you see:
+This page lists every problem, alert and warning that hearsay can report. Search it for the text that you see:
 
-* A **code** is a [problem](../troubleshooting.md#problems) of an agent, with its severity and how long the fault must last, or a finding that only ['hearsay doctor'](doctor.md) makes.
-* 'Hearsay…' is an [alert](../monitoring.md#metrics-and-alerts). For 'HearsayProblem', and for the log line "problem began", look up their 'code'.
-* Text in quotes begins a warning in the log. 'err', 'reason' and 'from' are its fields.
+* A **code** in bold identifies a [problem](../troubleshooting.md#problems) that an agent reports. The parentheses give its severity, and how long the fault must last before it is reported. Codes marked "doctor" are reported only by ['hearsay doctor'](doctor.md).
+* A name that starts with 'Hearsay' is a Prometheus [alert](../monitoring.md#metrics-and-alerts). For 'HearsayProblem', and for the log line "problem began", look up the value of the 'code' label or field.
+* Text in quotes is the beginning of a warning in the log. Names such as 'err', 'reason' and 'from' refer to fields of that log line.
 `
 
 // signs returns how a symptom shows.

@@ -4,221 +4,232 @@ import "time"
 
 // Values has a field for each setting, in the order of the help and the reference.
 type Values struct {
-	// 1 to 128 of `A-Z a-z 0-9 . _ -`. If two live nodes have one name, both warn and stay offered; [one is listed by
-	// ID](consul-differences.md)
+	// name of the node: 1 to 128 characters from `A-Z a-z 0-9 . _ -`. If two live nodes have the same name, both log a warning
+	// and remain in service discovery, but [one of them is listed under its ID](consul-differences.md)
 	// Default: the host's name
-	Name string `name:"name" placeholder:"N" check:"node-name" help:"Name of the node (default: the name of the host)."`
+	Name string `name:"name" placeholder:"N" check:"node-name" help:"Name of the node (default: the host name)."`
 
-	// address on which the node listens, UDP and TCP. Here and in `advertise`, the host may be a template as in Consul, such as `{{
-	// GetPrivateIP }}`
+	// address on which the node listens for gossip, over UDP and TCP. In `bind` and `advertise`, the host can be an address
+	// template as in Consul, such as `{{ GetPrivateIP }}`
 	// Default: `${default_bind}`
 	Bind string `name:"bind" placeholder:"HOST:PORT" check:"host-port" config:"-" help:"Address on which the node listens for gossip (default ${default_bind}; with --dev 127.0.0.1${default_bind})."`
 
 	// address at which other members reach the node: see [Addresses](membership.md#addresses)
 	// Default: derived from `bind`
-	Advertise string `name:"advertise" placeholder:"HOST[:PORT]" check:"node-address" config:"-" help:"Address at which other members reach the node, if that is not the one in --bind."`
+	Advertise string `name:"advertise" placeholder:"HOST[:PORT]" check:"node-address" config:"-" help:"Address at which other members reach the node, if it differs from --bind."`
 
-	// seeds: `host:port`, `host`, `srv:NAME` for a DNS SRV record, or [`exec:COMMAND`](../agent.md#seeds-from-a-command)
-	Join []string `name:"join" placeholder:"HOST:PORT" sep:"none" check:"seed" config:"-" is:"reloaded" help:"Seeds: members to join, as host:port, host, srv:NAME, or exec:COMMAND, which prints some. They are tried until one answers."`
+	// seed nodes to join, each as `host:port`, `host`, `srv:NAME` for a DNS SRV record, or
+	// [`exec:COMMAND`](../agent.md#seeds-from-a-command)
+	Join []string `name:"join" placeholder:"HOST:PORT" sep:"none" check:"seed" config:"-" is:"reloaded" help:"Seed nodes to join, as host:port, host, srv:NAME, or exec:COMMAND for a command that prints addresses. The agent retries until a seed responds."`
 
-	// `lan`, `wan` or `local`: how far apart the members are, which decides all timeouts
-	Network string `name:"network" enum:"lan,wan,local" default:"lan" check:"enum" help:"How far apart the members are: ${enum}."`
+	// type of network between the members, which determines all protocol timeouts: `lan`, `wan` or `local`
+	Network string `name:"network" enum:"lan,wan,local" default:"lan" check:"enum" help:"Type of network between the members, which determines the protocol's timeouts: ${enum}."`
 
-	// the node's failure domain, such as a rack; same characters as a name
-	// Default: the node's metadata `zone`
-	Zone string `name:"zone" placeholder:"NAME" check:"zone" help:"Zone of the node: what may fail together with it, such as a rack or a datacenter."`
+	// the node's failure domain, such as a rack. It can contain the same characters as a node name
+	// Default: the `zone` key of the node's metadata
+	Zone string `name:"zone" placeholder:"NAME" check:"zone" help:"The node's failure domain, such as a rack or an availability zone."`
 
-	// metadata of the node, each `key=value`, set at each start. In a flag or variable, write a comma in a value as `\,`
+	// node metadata to set at startup, as `key=value` pairs. In a flag or environment variable, escape a comma in a value as `\,`
 	NodeMeta []string `name:"node-meta" placeholder:"KEY=VALUE" config:"-" help:"Metadata of the node, set at each start."`
 
-	// in a cluster of two, wait half a minute before going on without the other node. This avoids two active nodes after a
-	// partition, and delays a takeover after a crash
-	PairWaits bool `name:"pair-waits" help:"In a cluster of two nodes, wait half a minute before going on without the other."`
+	// in a two-node cluster, wait 30 s before continuing without an unreachable peer. This avoids having two active nodes after a
+	// partition, but delays failover after a crash
+	PairWaits bool `name:"pair-waits" help:"In a two-node cluster, wait 30s before continuing without an unreachable peer."`
 
 	StreamOnly bool `name:"stream-only" help:"Use only TCP, for networks that block UDP."`
 
-	// largest number of members to keep, including those that have left or died
+	// maximum number of members to track, including members that have left or died
 	// Default: ${default_members_max}
-	MembersMax uint32 `name:"members-max" placeholder:"N" help:"Largest number of members to keep, including those that have left or died (default ${default_members_max})."`
+	MembersMax uint32 `name:"members-max" placeholder:"N" help:"Maximum number of members to track, including members that have left or died (default ${default_members_max})."`
 
-	// largest message to send and accept, in bytes; a member with a lower limit does not get larger ones. The former name
-	// `max-event-size` works as well
+	// maximum size of a message that the node sends or accepts, in bytes. A member does not receive messages that exceed its own
+	// limit. The former name `max-event-size` is also accepted
 	// Default: ${default_max_message_size}
-	MaxMessageSize uint32 `name:"max-message-size" aliases:"max-event-size" placeholder:"BYTES" help:"Largest payload of a message (default ${default_max_message_size})."`
+	MaxMessageSize uint32 `name:"max-message-size" aliases:"max-event-size" placeholder:"BYTES" help:"Maximum size of a message's payload (default ${default_max_message_size})."`
 
 	// directory with `ring.key`, the gossip encryption key: see [Keys](membership.md#key-files)
-	Secret string `name:"secret" placeholder:"DIR" config:"SecretDir" help:"Directory with ring.key, which hearsay init writes."`
+	Secret string `name:"secret" placeholder:"DIR" config:"SecretDir" help:"Directory containing ring.key, the gossip encryption key that hearsay init creates."`
 
-	// directory for the node's key and state, for one process at a time; without it the agent is a new node after each start
-	Data string `name:"data" placeholder:"DIR" config:"DataDir" help:"Directory for the node's key and state. Without it the agent is a new node after each start."`
+	// directory for the node's key and state, which only one process can use at a time. Without a data directory, the agent gets a
+	// new identity each time it starts
+	Data string `name:"data" placeholder:"DIR" config:"DataDir" help:"Directory for the node's key and state. Without it, the agent gets a new identity each time it starts."`
 
-	Dev bool `name:"dev" config:"-" help:"Try hearsay on this host: use a publicly known key, and only loopback addresses."`
+	Dev bool `name:"dev" config:"-" help:"Run in development mode, with a publicly known key and on loopback addresses only."`
 
-	Insecure bool `name:"insecure" config:"-" help:"Send plaintext, which anybody on the network can read and forge."`
+	Insecure bool `name:"insecure" config:"-" help:"Turn off gossip encryption, so that anybody on the network can read and forge the traffic."`
 
-	// name of this installation, so that [several can share](storage.md#a-shared-directory) `data`
-	DataOwner string `name:"data-owner" placeholder:"NAME" help:"Name of this installation. If --data has the data of another one, or of another cluster, use a subdirectory."`
+	// name of this installation, which lets several installations [share a data directory](storage.md#a-shared-directory)
+	DataOwner string `name:"data-owner" placeholder:"NAME" help:"Name of this installation. If --data already holds the data of another installation or cluster, the agent uses a subdirectory."`
 
-	// never be [ready](membership.md#startup) without the cluster's data, even if the seed names do not exist
-	StrictReady bool `name:"strict-ready" help:"Never be ready without the cluster's data, even if the names of the seeds do not exist."`
+	// do not report ready before syncing the cluster's data, even if [the seeds' DNS names do not
+	// exist](startup.md#seed-names-that-do-not-exist)
+	StrictReady bool `name:"strict-ready" help:"Do not report ready before syncing the cluster's data, even if the seeds' DNS names do not exist."`
 
-	// address of the HTTP interface: `host:port`, `https://host:port`, `unix:///path`, or several, separated by commas
+	// comma-separated addresses for the HTTP API, each as `host:port`, `https://host:port` or `unix:///path`
 	// Default: `${default_http}`
-	HTTP string `name:"http" placeholder:"HOST:PORT" check:"http-addresses" help:"Address of the HTTP interface: host:port, https://host:port, unix:///path, or several, separated by commas (default ${default_http})."`
+	HTTP string `name:"http" placeholder:"HOST:PORT" check:"http-addresses" help:"Comma-separated addresses for the HTTP API, each as host:port, https://host:port or unix:///path (default ${default_http})."`
 
-	// permissions of such a socket; anybody who can connect can write, unless there is a token
+	// file permissions of a Unix socket in `http`. Unless a token is configured, anybody who can connect to the socket has write
+	// access
 	// Default: `${default_http_socket_mode}`
 	HTTPMode string `name:"http-socket-mode" placeholder:"MODE" config:"-" help:"Permissions of a Unix socket in --http (default ${default_http_socket_mode})."`
 
-	// names of this host that URLs may use, besides [those that always work](http.md#protection)
-	HTTPHosts []string `name:"http-hosts" placeholder:"NAME" check:"host-name" help:"Names of this host that URLs may use, besides localhost and IP addresses."`
+	// host names that clients may use in URLs, in addition to [the names that are always accepted](http.md#protection)
+	HTTPHosts []string `name:"http-hosts" placeholder:"NAME" check:"host-name" help:"Host names that clients may use in URLs, in addition to localhost and IP addresses."`
 
-	// networks, such as `172.17.0.0/16`, whose clients may make every write without a token, key rotation included. Not with
-	// `require-token` or `acl = "enforce"`
-	HTTPWriteNetworks []string `name:"http-write-networks" placeholder:"CIDR" help:"Networks whose clients may write without a token, such as those of containers."`
+	// networks, such as `172.17.0.0/16`, whose clients may perform any write without a token, including key rotation. This setting
+	// cannot be combined with `require-token` or `acl = "enforce"`
+	HTTPWriteNetworks []string `name:"http-write-networks" placeholder:"CIDR" help:"Networks whose clients may write without a token, such as container networks."`
 
-	// most [connections](http.md#limits), and so blocking queries, from one address of another host
+	// maximum number of [connections](http.md#limits) from each remote IP address, which also limits its blocking queries
 	// Default: 1,024
-	HTTPMaxConnsPerClient uint32 `name:"http-max-conns-per-client" placeholder:"N" help:"Most connections, and so blocking queries, from one address of another host (default 1024)."`
+	HTTPMaxConnsPerClient uint32 `name:"http-max-conns-per-client" placeholder:"N" help:"Maximum number of connections from each remote IP address, which also limits its blocking queries (default 1024)."`
 
-	// file with the certificate for the `https` addresses, and those of intermediate CAs: see [TLS](tls.md)
-	TLSCert string `name:"tls-cert" placeholder:"FILE" is:"input" help:"Certificate for the https addresses in --http, with those of intermediate CAs."`
+	// file containing the server certificate for the `https` addresses, followed by any intermediate certificates. See
+	// [TLS](tls.md)
+	TLSCert string `name:"tls-cert" placeholder:"FILE" is:"input" help:"Server certificate for the https addresses in --http, followed by any intermediate certificates."`
 
-	// file with its private key
-	// Default: in `tls-cert`
-	TLSKey string `name:"tls-key" placeholder:"FILE" is:"input" help:"Private key of that certificate (default: in the same file)."`
+	// file containing the private key for `tls-cert`
+	// Default: read from `tls-cert`
+	TLSKey string `name:"tls-key" placeholder:"FILE" is:"input" help:"Private key for the certificate (default: read from the certificate file)."`
 
-	// file of CAs; clients of the `https` addresses need a certificate that one of them has signed
-	TLSClientCA string `name:"tls-client-ca" placeholder:"FILE" is:"input" help:"Require client certificates at the https addresses, signed by a CA in this file."`
+	// require HTTPS clients to present a certificate signed by a CA in this file
+	TLSClientCA string `name:"tls-client-ca" placeholder:"FILE" is:"input" help:"Require HTTPS clients to present a certificate signed by a CA in this file."`
 
-	// file whose first line is the token for writes, 16 to 4,096 printable characters
-	TokenFile string `name:"token-file" placeholder:"FILE" is:"input,reloaded" help:"File with the token that clients need for writes; with --acl, the management token."`
+	// file whose first line is the token that clients need for writes. The token must be 16 to 4,096 printable characters long
+	TokenFile string `name:"token-file" placeholder:"FILE" is:"input,reloaded" help:"File containing the token that clients need for writes. With --acl, this is the management token."`
 
-	// reads need the token as well, except `/healthz` and `/readyz`
+	// require the token for reads as well, except for `/healthz` and `/readyz`
 	RequireToken bool `name:"require-token" help:"Require the token for reads as well."`
 
-	// serve profiles below `/debug/pprof/` to this host
-	Pprof bool `name:"pprof" help:"Serve profiles of this process below /debug/pprof/, to this host only."`
+	// serve Go profiles under `/debug/pprof/`, to local clients only
+	Pprof bool `name:"pprof" help:"Serve Go profiles under /debug/pprof/, to local clients only."`
 
-	// what to do with [policies and tokens](../tokens.md): `off`, `log` or `enforce`. Unless it is `off`, `token-file` holds the
-	// management token
-	ACL string `name:"acl" enum:"off,log,enforce" default:"off" help:"What to do with policies and tokens: ${enum}. With enforce, what no rule allows is denied."`
+	// [ACL mode](../tokens.md): `off`, `log` or `enforce`. In the `log` and `enforce` modes, `token-file` holds the management
+	// token
+	ACL string `name:"acl" enum:"off,log,enforce" default:"off" help:"ACL mode: ${enum}. In enforce mode, a request is denied unless a rule allows it."`
 
-	// file with the token for DNS and for requests without a token; in the settings file, a relative path is also tried beside that
+	// file containing the token to use for DNS queries and for requests without a token. If the configuration file gives a relative
+	// path, the agent also looks for it in the configuration file's directory
 	// Default: the anonymous token
-	ACLDefaultTokenFile string `name:"acl-default-token-file" placeholder:"FILE" is:"input,reloaded" help:"File with the token for DNS and for requests without a token."`
+	ACLDefaultTokenFile string `name:"acl-default-token-file" placeholder:"FILE" is:"input,reloaded" help:"File containing the token to use for DNS queries and for requests without a token."`
 
-	// file like `token-file` with a key; makes [secrets readable](../tokens.md#readable-secrets) for `acl:write`
+	// file containing a key for encrypting token secrets, in the same format as `token-file`. With this setting, clients that have
+	// `acl:write` can [read the secrets](../tokens.md#readable-secrets)
 	ACLSecretsKeyFile string `name:"acl-secrets-key-file" placeholder:"FILE" is:"input" help:"Store the secrets of tokens, encrypted with the key in this file, and show them to clients with acl:write."`
 
-	// where the [audit log](acl.md#audit-log) goes: a file, `log` for standard error, or `off`
-	// Default: `log`; `off` if `acl` is
-	AuditLog string `name:"audit-log" placeholder:"FILE" help:"Where to record writes and refusals: a file, log, or off (default: log, unless --acl is off)."`
+	// destination of the [audit log](acl.md#audit-log): a file name, `log` for standard error, or `off`
+	// Default: `log`, or `off` if ACLs are off
+	AuditLog string `name:"audit-log" placeholder:"FILE" help:"Where to record writes and denied requests: a file name, 'log' for the agent's log, or 'off' (default: log, unless --acl is off)."`
 
-	// name of the [datacenter](../datacenters.md) that this cluster is; without it, zones are reported as datacenters
-	Datacenter string `name:"datacenter" placeholder:"NAME" help:"Name of the datacenter that this cluster is, the same on all its agents (default: each zone is reported as one)."`
+	// [datacenter](../datacenters.md) name of this cluster. If it is not set, each zone is reported as a datacenter
+	Datacenter string `name:"datacenter" placeholder:"NAME" help:"Datacenter name of this cluster, which must be the same on all its agents (default: each zone is reported as a datacenter)."`
 
 	// the datacenter that [owns policies and tokens](../datacenters.md#one-token-for-all-datacenters)
-	PrimaryDatacenter string `name:"primary-datacenter" placeholder:"NAME" help:"Datacenter that owns policies and tokens, which the others copy (default: each has its own)."`
+	PrimaryDatacenter string `name:"primary-datacenter" placeholder:"NAME" help:"Datacenter from which the other datacenters replicate policies and tokens (default: each datacenter manages its own)."`
 
 	// `host:port` at which the agent listens for the [gateways](../datacenters.md#gateways) of other datacenters
-	Gateway string `name:"gateway" placeholder:"HOST:PORT" help:"Be a gateway: listen here for the gateways of other datacenters. --tls-cert must name gateway.NAME.consul."`
+	Gateway string `name:"gateway" placeholder:"HOST:PORT" help:"Act as a gateway, and listen on this address for the gateways of other datacenters. --tls-cert must be valid for gateway.NAME.consul."`
 
 	// gateways of other datacenters, each `name=host:port`
-	Remotes []string `name:"remote" placeholder:"NAME=HOST:PORT" help:"A gateway of another datacenter; repeat it for each."`
+	Remotes []string `name:"remote" placeholder:"NAME=HOST:PORT" help:"Name of another datacenter and the address of its gateway. Repeat the flag for each gateway."`
 
-	// file with the CAs that sign their certificates
+	// file containing the CAs that sign the certificates of remote gateways
 	GatewayCA string `name:"gateway-ca" placeholder:"FILE" is:"input" help:"CAs that sign the certificates of other gateways."`
 
-	// what they [may do](gateways.md#what-a-link-allows) besides reading the catalog: `keys`, `writes`, or `name=keys` and
-	// `name=writes` for one of them
-	GatewayAllow []string `name:"gateway-allow" placeholder:"[NAME=]WHAT" help:"What other datacenters, or one of them, may do besides reading the catalog: keys, writes."`
+	// [access to grant other datacenters](gateways.md#what-a-link-allows) in addition to reading the catalog: `keys` or `writes`.
+	// Use `name=keys` or `name=writes` to grant it to a single datacenter
+	GatewayAllow []string `name:"gateway-allow" placeholder:"[NAME=]WHAT" help:"Access to grant other datacenters in addition to reading the catalog: keys, writes. Add the prefix NAME= to grant it to a single datacenter."`
 
-	// answer `NAME.query.consul` only by a prepared query, never by the service `NAME`
-	StrictQueries bool `name:"strict-queries" help:"Answer NAME.query.consul only by a prepared query, as Consul does, and never by the service NAME."`
+	// resolve `NAME.query.consul` only through prepared queries, without falling back to the service `NAME`
+	StrictQueries bool `name:"strict-queries" help:"Resolve NAME.query.consul only through prepared queries, as Consul does, without falling back to the service NAME."`
 
-	// address of the [DNS server](../dns.md), UDP and TCP, or `off`; without the setting, an address that is in use is a warning
+	// UDP and TCP address of the [DNS server](../dns.md), or `off`. If you leave this unset and the default address is in use, the
+	// agent logs a warning and starts anyway
 	// Default: `${default_dns}`
-	DNS string `name:"dns" placeholder:"HOST:PORT" help:"Address of the DNS server, which resolves web.service.consul, or off (default ${default_dns})."`
+	DNS string `name:"dns" placeholder:"HOST:PORT" help:"Address of the DNS server, which resolves names such as web.service.consul, or 'off' (default ${default_dns})."`
 
-	// another domain to answer for, besides `consul`
-	DNSDomain string `name:"dns-domain" placeholder:"DOMAIN" help:"Another domain to answer for, besides consul."`
+	// DNS domain to serve in addition to `consul`
+	DNSDomain string `name:"dns-domain" placeholder:"DOMAIN" help:"DNS domain to serve in addition to 'consul'."`
 
-	// DNS servers, `host` or `host:port`, to ask for other domains and for the host names of services; without any, such queries
-	// are refused
-	DNSRecursors []string `name:"dns-recursors" placeholder:"HOST" check:"recursor" help:"DNS servers, each host or host:port, to ask for other domains and for the host names of services."`
+	// upstream DNS servers, as `host` or `host:port`, that resolve other domains and the host names of services. Without upstream
+	// servers, the agent refuses such queries
+	DNSRecursors []string `name:"dns-recursors" placeholder:"HOST" check:"recursor" help:"Upstream DNS servers, as host or host:port, that resolve other domains and the host names of services."`
 
-	// how long clients may cache answers about a service: `web=10s`, `db*=1m`, `*=5s`; the exact name wins, then the longest
+	// how long clients may cache DNS responses for a service, such as `web=10s`, `db*=1m` or `*=5s`. An exact name takes
+	// precedence, followed by the longest matching prefix
 	// Default: 0
-	DNSTTLs []string `name:"dns-ttls" placeholder:"SERVICE=DURATION" help:"How long clients may cache answers about a service, such as web=10s, or *=5s for all."`
+	DNSTTLs []string `name:"dns-ttls" placeholder:"SERVICE=DURATION" help:"How long clients may cache DNS responses for a service, such as web=10s, or *=5s for all services."`
 
-	DNSOnlyPassing bool `name:"dns-only-passing" help:"Leave instances with a warning out of answers about services."`
+	DNSOnlyPassing bool `name:"dns-only-passing" help:"Exclude instances whose status is warning from DNS responses."`
 
-	// the [largest response](dns.md#large-responses) over UDP, in bytes, for clients that accept that much; at least 512
+	// [maximum size of a DNS response](dns.md#large-responses) over UDP, in bytes, if the client supports that size; at least 512
 	// Default: ${default_dns_packet_max}
-	DNSPacketMax int `name:"dns-packet-max" placeholder:"BYTES" help:"Largest answer over UDP, for clients that accept that much (default ${default_dns_packet_max})."`
+	DNSPacketMax int `name:"dns-packet-max" placeholder:"BYTES" help:"Maximum size of a DNS response over UDP, if the client supports that size (default ${default_dns_packet_max})."`
 
-	// set the [`TC` flag](dns.md#large-responses) in a response that has only some of the records
-	DNSTruncate bool `name:"dns-truncate" default:"true" config:"-" help:"Set the flag TC in answers that have only some of the records (default true). Old musl behind dnsmasq needs false."`
+	// set the [`TC` flag](dns.md#large-responses) in DNS responses that omit some records
+	DNSTruncate bool `name:"dns-truncate" default:"true" config:"-" help:"Set the TC flag in DNS responses that omit some records (default true). Turn this off for old musl clients behind dnsmasq."`
 
-	// directory with [definitions of services](../discovery.md#definitions-in-files), in files that end in `.json` or `.hcl`
-	ServiceDir string `name:"service-dir" placeholder:"DIR" help:"Directory with definitions of services, in Consul's JSON or HCL."`
+	// directory of [service definitions](../discovery.md#definitions-in-files), in files that end in `.json` or `.hcl`
+	ServiceDir string `name:"service-dir" placeholder:"DIR" help:"Directory of service definitions, in Consul's JSON or HCL format."`
 
-	// fail open: while no instance of a service passes or warns, return those whose checks have just failed. See [Last
+	// fail open: if a service has no passing or warning instance, return the instances whose checks failed recently. See [Last
 	// resort](services.md#last-resort)
-	ServiceGuard bool `name:"service-guard" help:"While no instance of a service passes, offer those whose checks failed in the last ten minutes."`
+	ServiceGuard bool `name:"service-guard" help:"If a service has no passing instance, return the instances whose checks failed within the last ten minutes."`
 
-	// fail closed: no service [passes](services.md#strict-checks) if a mistake in a definition may hide one of its checks
-	StrictChecks bool `name:"strict-checks" help:"Keep a service from passing if a mistake in a definition may hide one of its checks."`
+	// [fail closed](services.md#strict-checks): do not report a service as passing if an error in a definition may have kept one of
+	// its checks from loading
+	StrictChecks bool `name:"strict-checks" help:"Do not report a service as passing if an error in a definition may have kept one of its checks from loading."`
 
-	// let checks that are defined in `service-dir` run commands
-	CheckCommands bool `name:"check-commands" help:"Let checks that are defined in --service-dir run commands."`
+	// allow health checks defined in `service-dir` to run commands
+	CheckCommands bool `name:"check-commands" help:"Allow health checks defined in --service-dir to run commands."`
 
-	// let HTTP checks follow redirects, as in Consul, unless they have `disable_redirects`; for checks that Nomad or other tools
-	// register
+	// let HTTP checks follow redirects, as in Consul, unless they set `disable_redirects`. This is useful for checks that Nomad or
+	// other tools register
 	CheckRedirects bool `name:"check-redirects" help:"Let HTTP checks follow redirects, as in Consul."`
 
-	// networks that checks may reach, such as `10.0.0.0/8`
-	// Default: all but link-local
-	CheckNetworks []string `name:"check-networks" placeholder:"CIDR" help:"Networks that checks may reach (default: all but link-local)."`
+	// networks that health checks may connect to, such as `10.0.0.0/8`
+	// Default: all except link-local addresses
+	CheckNetworks []string `name:"check-networks" placeholder:"CIDR" help:"Networks that health checks may connect to (default: all except link-local addresses)."`
 
-	// file of CAs that [checks over TLS](tls.md#checks) trust, besides those of the system
-	CheckCA string `name:"check-ca" placeholder:"FILE" is:"input" help:"CAs that checks over TLS trust, besides those of the system."`
+	// file containing CAs that [TLS health checks](tls.md#checks) trust, in addition to the system's CAs
+	CheckCA string `name:"check-ca" placeholder:"FILE" is:"input" help:"CA certificates that TLS health checks trust, in addition to the system's CAs."`
 
-	// file with the client certificate of checks over TLS
-	CheckCert string `name:"check-cert" placeholder:"FILE" is:"input" help:"Client certificate for checks over TLS."`
+	// file containing the client certificate for TLS health checks
+	CheckCert string `name:"check-cert" placeholder:"FILE" is:"input" help:"Client certificate for TLS health checks."`
 
-	// file with its private key
-	// Default: in `check-cert`
-	CheckKey string `name:"check-key" placeholder:"FILE" is:"input" help:"Private key of that certificate (default: in the same file)."`
+	// file containing the private key for `check-cert`
+	// Default: read from `check-cert`
+	CheckKey string `name:"check-key" placeholder:"FILE" is:"input" help:"Private key for the certificate (default: read from the certificate file)."`
 
-	// how often a check's [output reaches the catalog](services.md#limits) at most, while its status stays the same; `0s` for each
-	// run
-	CheckUpdateInterval time.Duration `name:"check-update-interval" default:"5m" check:"not-negative" config:"-" help:"How often a check's output reaches the catalog at most, while its status stays the same."`
+	// minimum interval between [catalog updates](services.md#limits) when a check's output changes but its status does not. With
+	// `0s`, the output is updated after every run
+	CheckUpdateInterval time.Duration `name:"check-update-interval" default:"5m" check:"not-negative" config:"-" help:"Minimum interval between catalog updates when a check's output changes but its status does not."`
 
-	// keep the output of this agent's checks out of the catalog; unlike Consul, `/v1/agent/checks` still has it
+	// keep the output of this agent's checks out of the catalog. Unlike in Consul, `/v1/agent/checks` still shows the output
 	DiscardCheckOutput bool `name:"discard-check-output" help:"Keep the output of this agent's checks out of the catalog."`
 
-	// refuse reads, DNS queries and tokens while the agent's data is [older](http.md#stale-data) than this, such as `30s`
+	// reject reads, DNS queries and ACL tokens while the agent's data is [older](http.md#stale-data) than this duration, such as
+	// `30s`
 	// Default: no limit
-	MaxStale time.Duration `name:"max-stale" placeholder:"DURATION" check:"not-negative" help:"Refuse reads, DNS queries and tokens while the data of the agent is older than this, as in a partition (default: no limit)."`
+	MaxStale time.Duration `name:"max-stale" placeholder:"DURATION" check:"not-negative" help:"Reject reads, DNS queries and ACL tokens while the agent's data is older than this, for example during a partition (default: no limit)."`
 
-	// how many members, or `"all"`, must have a KV write on their disks [before its response](http.md#when-a-write-is-answered);
-	// `1` responds at once
+	// number of members, or `"all"`, that must have a KV write on disk [before the agent
+	// responds](http.md#when-a-write-is-answered). With `1`, the agent responds immediately
 	// Default: the members that are alive
-	KVCopies string `name:"kv-copies" placeholder:"N" check:"copies" is:"number" help:"How many members, or all, must have a KV write before its response; 1 responds at once (default: those that are alive, for about 1s at most)."`
+	KVCopies string `name:"kv-copies" placeholder:"N" check:"copies" is:"number" help:"Number of members, or 'all', that must store a KV write before the agent responds; with 1, it responds immediately (default: wait up to about 1s for the live members)."`
 
 	LeaveTimeout time.Duration `name:"leave-timeout" default:"5s" check:"positive" help:"How long the agent may take to leave the cluster when it stops."`
 
-	// how long [a dead member counts](membership.md#hosts-that-do-not-return) before it is retired; at least `5m`
-	ForgetDeadAfter time.Duration `name:"forget-dead-after" default:"72h" check:"positive" help:"How long a dead member counts before it is retired; at least 5m."`
+	// time after which [a dead member is removed](membership.md#hosts-that-do-not-return) from the cluster; at least `5m`
+	ForgetDeadAfter time.Duration `name:"forget-dead-after" default:"72h" check:"positive" help:"Time after which a dead member is removed from the cluster; at least 5m."`
 
-	// how long lists show members that have left, and dead ones whose name another has taken over
-	ListLeft time.Duration `name:"list-left" default:"24h" check:"positive" help:"How long lists show members that have left or were replaced."`
+	// how long a member remains in member lists after it has left, or after it has died and a new member has taken its name
+	ListLeft time.Duration `name:"list-left" default:"24h" check:"positive" help:"How long members that have left or were replaced remain in member lists."`
 
-	// `debug`, `info`, `warn` or `error`
+	// lowest level to log: `debug`, `info`, `warn` or `error`
 	LogLevel string `name:"log-level" enum:"debug,info,warn,error" default:"info" check:"enum" config:"-" is:"reloaded" help:"Lowest level to log: ${enum}."`
 
-	// `text` or `json`
+	// format of the log: `text` or `json`
 	LogFormat string `name:"log-format" enum:"text,json" default:"text" check:"enum" config:"-" help:"Format of the log on standard error: ${enum}."`
 }

@@ -163,7 +163,7 @@ func (p *page) kill(_ context.Context, o order) (outcome, error) {
 	if p.cluster.node(i) == nil {
 		return outcome{}, fmt.Errorf("%s: %w", name, errDown)
 	}
-	return outcome{Said: name + " has crashed. Soon a probe fails, and a suspicion spreads. Then set a fact and restart " + name +
+	return outcome{Said: name + " has crashed. Soon a probe fails, and a suspicion spreads. Then set a key and restart " + name +
 		", to see how it catches up."}, p.cluster.kill(i)
 }
 
@@ -172,7 +172,7 @@ func (p *page) pause(_ context.Context, o order) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	return outcome{Said: name + " is paused. The others will suspect it, and declare it dead unless it resumes and refutes that. Set a fact now, and see it go around."},
+	return outcome{Said: name + " is paused. The others will suspect it, and declare it dead unless it resumes in time. Set a key now, and watch the write bypass the paused node."},
 		p.cluster.freeze(i, true)
 }
 
@@ -181,7 +181,7 @@ func (p *page) resume(_ context.Context, o order) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	return outcome{Said: name + " goes on. If the others suspect it, or list it as dead, it refutes that."}, p.cluster.freeze(i, false)
+	return outcome{Said: name + " has resumed. If the others list it as suspect or dead, it tells them that it is alive."}, p.cluster.freeze(i, false)
 }
 
 func (p *page) restart(ctx context.Context, o order) (outcome, error) {
@@ -197,7 +197,7 @@ func (p *page) cut(context.Context, order) (outcome, error) {
 		return outcome{}, errCut
 	}
 	p.cluster.cut()
-	return outcome{Said: "The network is partitioned, and each half will declare the other dead. Set a fact now, then heal the partition."}, nil
+	return outcome{Said: "The network is partitioned, and each half will declare the other dead. Set a key now, then heal the partition."}, nil
 }
 
 func (p *page) heal(context.Context, order) (outcome, error) {
@@ -205,7 +205,7 @@ func (p *page) heal(context.Context, order) (outcome, error) {
 		return outcome{}, errWhole
 	}
 	p.cluster.heal()
-	return outcome{Said: "The partition has healed. Now and then nodes contact members that they list as dead; when one answers, they compare state."}, nil
+	return outcome{Said: "The partition has healed. Nodes periodically contact members that they list as dead, and sync with any member that responds."}, nil
 }
 
 // lossMost is the largest share of loss.
@@ -217,9 +217,9 @@ func (p *page) lose(_ context.Context, o order) (outcome, error) {
 	}
 	p.cluster.network.lose(o.Loss)
 	if o.Loss == 0 {
-		return outcome{Said: "No packet is lost any more."}, nil
+		return outcome{Said: "Packet loss is turned off."}, nil
 	}
-	return outcome{Said: fmt.Sprintf("%.0f %% of all packets are lost now, at random. Set a fact, and watch the repair.", 100*o.Loss)}, nil
+	return outcome{Said: fmt.Sprintf("%.0f %% of all packets are lost now, at random. Set a key, and watch the repair.", 100*o.Loss)}, nil
 }
 
 // overloadFor is long enough to watch, and too short for the nodes to take the delay for the usual one.
@@ -227,7 +227,7 @@ const overloadFor = 10 * time.Second
 
 func (p *page) overload(context.Context, order) (outcome, error) {
 	p.cluster.network.link.fill(len(p.cluster.places), overloadFor)
-	return outcome{Said: fmt.Sprintf("Another program fills the link that all nodes share, for %v. Every answer is late, and retransmissions would only "+
+	return outcome{Said: fmt.Sprintf("Another program saturates the link that all nodes share, for %v. Every response is delayed, and retransmissions would only "+
 		"lengthen the queue. So the nodes fall back to plain gossip, and recover when the queue has drained.", overloadFor)}, nil
 }
 
@@ -243,7 +243,7 @@ const (
 func (p *page) fact(ctx context.Context, o order) (outcome, error) {
 	return p.tell(ctx, o, trace.Fact, works, func(_ int, node *hearsay.Node, text string) (string, error) {
 		_, err := node.Facts(prefix).Put(ctx, "greeting", text)
-		return fmt.Sprintf("set the fact %sgreeting to %q", prefix, text), err
+		return fmt.Sprintf("set the key %sgreeting to %q", prefix, text), err
 	})
 }
 

@@ -72,7 +72,7 @@ func TestEachButtonDoesWhatItSays(t *testing.T) {
 		return out
 	}
 	all, others := []int{0, 1, 2, 3, 4}, []int{0, 1, 3, 4}
-	if out := do("fact", idOf(c, 3), "dan set the fact"); c.body(out.Trail).Reached != NodesMin {
+	if out := do("fact", idOf(c, 3), "dan set the key"); c.body(out.Trail).Reached != NodesMin {
 		t.Errorf("a fact came to %+v", c.body(out.Trail))
 	}
 	if out := do("event", "{}", "sent the message"); c.body(out.Trail).Reached != NodesMin {
@@ -93,7 +93,7 @@ func TestEachButtonDoesWhatItSays(t *testing.T) {
 	}
 	awaitGoal(ctx, t, gone)
 	back = c.journal.expect(all, c.seesAlive(all))
-	do("resume", "{}", "dan goes on")
+	do("resume", "{}", "dan has resumed")
 	awaitGoal(ctx, t, back)
 
 	if out := do("cut", "{}", "is partitioned"); !out.State.Cut {
@@ -106,7 +106,7 @@ func TestEachButtonDoesWhatItSays(t *testing.T) {
 	if out := do("lose", `{"loss": 0.3}`, "30 % of all packets"); out.State.Loss != 0.3 {
 		t.Errorf("state %+v", out.State)
 	}
-	do("lose", `{"loss": 0}`, "No packet is lost")
+	do("lose", `{"loss": 0}`, "Packet loss is turned off")
 	do("pause", idOf(c, 1), "bob is paused") // a paused node can be killed, and the cluster closed
 	do("pause", idOf(c, 4), "eve is paused")
 	do("kill", idOf(c, 4), "eve has crashed")

@@ -107,7 +107,7 @@ func (t *trail) shape(name func(int) string, missing int) string {
 		if origins > 1 {
 			origin += " and " + tabular.Plural(origins-1, "other node")
 		}
-		text := origin + " concluded it first."
+		text := origin + " detected it first."
 		if direct+passed > 0 {
 			text += fmt.Sprintf(" %s heard it by gossip, from peer to peer.", tabular.Plural(direct+passed, "node"))
 		}
@@ -115,9 +115,9 @@ func (t *trail) shape(name func(int) string, missing int) string {
 	case direct == 0:
 		return ""
 	case passed > 0:
-		return fmt.Sprintf("%s told %s. The other %d got it from peer to peer, passed on by %s.", origin, tabular.Plural(direct, "node"), passed, tabular.Plural(len(relays), "node"))
+		return fmt.Sprintf("%s told %s. The other %d received it from peer to peer, passed on by %s.", origin, tabular.Plural(direct, "node"), passed, tabular.Plural(len(relays), "node"))
 	case missing == 0:
-		return fmt.Sprintf("%s told all %d other nodes directly: so few need no relay.", origin, direct)
+		return fmt.Sprintf("%s told all %d other nodes directly, because a cluster this small needs no relays.", origin, direct)
 	}
 	return fmt.Sprintf("%s told %s directly.", origin, tabular.Plural(direct, "node"))
 }
@@ -163,7 +163,7 @@ func (t *trail) lastStep(name func(int) string) string {
 	if len(t.steps) == 1 {
 		return ""
 	}
-	text := fmt.Sprintf("Last was %s, after %s", name(last.node), span(last.after.Seconds()))
+	text := fmt.Sprintf("The last node reached was %s, after %s", name(last.node), span(last.after.Seconds()))
 	if last.from == nobody {
 		return text + "."
 	}

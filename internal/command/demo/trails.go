@@ -106,9 +106,9 @@ func titleOf(r *trace.Report, subject string) string {
 	case r.Kind == trace.Message:
 		return fmt.Sprintf("%s sends the message %.40q", subject, r.Value)
 	case r.Deleted:
-		return fmt.Sprintf("%s deletes the fact %.40q", subject, r.Key)
+		return fmt.Sprintf("%s deletes the key %.40q", subject, r.Key)
 	}
-	return fmt.Sprintf("%s sets the fact %.40q to %.40q", subject, r.Key, r.Value)
+	return fmt.Sprintf("%s sets the key %.40q to %.40q", subject, r.Key, r.Value)
 }
 
 // lost notes a copy that will not arrive.

@@ -27,18 +27,18 @@ func TestATrailSaysHowNewsSpread(t *testing.T) {
 	}{
 		"directly": {
 			kind: trace.Fact, steps: []told{{0, nobody, trace.Own}, {1, 0, trace.Broadcast}, {2, 0, trace.Broadcast}, {1, 2, trace.Rumor}},
-			want: "ada told all 2 other nodes directly: so few need no relay. Last was cleo, after 2.00 ms: ada → cleo.",
+			want: "ada told all 2 other nodes directly, because a cluster this small needs no relays. The last node reached was cleo, after 2.00 ms: ada → cleo.",
 		},
 		"repaired": {
 			kind: trace.Fact, steps: []told{{0, nobody, trace.Own}, {1, 0, trace.Broadcast}, {2, 1, trace.Pull}, {3, 2, trace.AntiEntropy}},
 			lost: []loss{{from: 0, to: 1}, {from: 0, to: 4}}, missing: 1,
-			want: "ada told 1 node. The other 2 got it from peer to peer, passed on by 2 nodes. 2 packets did not arrive. 1 node got it when it was sent again, " +
+			want: "ada told 1 node. The other 2 received it from peer to peer, passed on by 2 nodes. 2 packets did not arrive. 1 node got it when it was sent again, " +
 				"1 node got it by asking a peer for it, 1 node got it by comparing state with a peer (anti-entropy). " +
-				"Last was dan, after 3.00 ms: ada → bob → cleo → dan. 1 running node has not heard it.",
+				"The last node reached was dan, after 3.00 ms: ada → bob → cleo → dan. 1 running node has not heard it.",
 		},
 		"a witness is no teller": {
 			kind: trace.Suspicion, steps: []told{{0, 3, trace.Rumor}, {1, nobody, trace.Own}, {3, 0, trace.Piggyback}},
-			want: "ada and 1 other node concluded it first. 1 node heard it by gossip, from peer to peer. Last was dan, after 2.00 ms: ada → dan.",
+			want: "ada and 1 other node detected it first. 1 node heard it by gossip, from peer to peer. The last node reached was dan, after 2.00 ms: ada → dan.",
 		},
 	} {
 		news := trail{news: trace.News{Kind: c.kind}, began: t0, lost: c.lost, at: make(map[int]int)}

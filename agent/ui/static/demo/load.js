@@ -53,5 +53,5 @@ function phase(load, nodes) {
 	if (load.queueMillis > 0) {
 		return `Packets wait for ${load.queueMillis} ms, and ${load.fallenBack} of ${nodes} nodes are overloaded.`;
 	}
-	return load.fallenBack > 0 ? `The queue has drained. Nodes that are still speeding up: ${load.fallenBack}.` : "All nodes have recovered.";
+	return load.fallenBack > 0 ? `The queue has drained. Nodes that are still recovering: ${load.fallenBack}.` : "All nodes have recovered.";
 }

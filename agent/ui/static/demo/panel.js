@@ -12,14 +12,14 @@ import { Trails } from "./trails.js";
  */
 
 const path = "/v1/hearsay/demo/";
-const welcome = "These are real nodes on this computer. None is in charge. Do something to them, and watch who tells whom. " +
-	"A fact travels down a tree, which costs one copy for each node. Suspicions and repairs go to random peers, since they matter just when the tree is broken.";
+const welcome = "These are real nodes on this computer, with no leader. Use the buttons, and watch how updates spread. " +
+	"A write travels down a tree, so each node receives one copy. Suspicions and repairs go to random peers, so they spread even if the tree is broken.";
 const losses = [0, 0.1, 0.3, 0.5];
 
 /** Each button: what it asks for, its text, and whether it can do anything.
  * @type {[string, string, (s: State) => boolean][][]} */
 const groups = [
-	[["fact", "Set a fact", () => true], ["event", "Send a message", () => true], ["service", "Register a service", () => true]],
+	[["fact", "Set a key", () => true], ["event", "Send a message", () => true], ["service", "Register a service", () => true]],
 	[["kill", "Kill", (s) => s.nodes.some((n) => works(n) && !n.serves)], ["restart", "Restart", (s) => s.nodes.some((n) => !n.running)],
 		["pause", "Pause", (s) => s.nodes.some((n) => works(n) && !n.serves)], ["resume", "Resume", (s) => s.nodes.some((n) => n.paused)]],
 	[["cut", "Partition", (s) => !s.cut], ["heal", "Heal", (s) => s.cut], ["overload", "Overload", (s) => !s.load.filled]],
@@ -82,7 +82,7 @@ export function panel(cluster) {
 			}
 			show(outcome.state);
 		} catch (error) {
-			said.textContent = error instanceof Refused ? `That cannot be done: ${error.message}.` : "The demo does not answer.";
+			said.textContent = error instanceof Refused ? `That cannot be done: ${error.message}.` : "The demo is not responding.";
 		}
 	};
 	const follow = () => { // the node that the reader looks at is the one to do something to
@@ -98,7 +98,7 @@ export function panel(cluster) {
 	let next = 0;
 	const bar = groups.map((group) => h("span", { class: "group" }, ...buttons.slice(next, next += group.length)));
 	return h("section", { id: "demo", "aria-label": "Demonstration" }, said, chart.element,
-		h("div", { class: "buttons" }, h("label", {}, "With ", node), ...bar, h("label", {}, "Lose packets ", loss)));
+		h("div", { class: "buttons" }, h("label", {}, "Node ", node), ...bar, h("label", {}, "Packet loss ", loss)));
 }
 
 /** @param {DemoNode} n */

@@ -18,19 +18,19 @@ const isUpdate = (t) => t.kind !== "suspicion" && t.kind !== "death";
 export class Trails {
 	#path;
 	#tree = new Tree();
-	#choice = h("select", { "aria-label": "News to show", onchange: () => {
+	#choice = h("select", { "aria-label": "Update to show", onchange: () => {
 		this.play(Number(this.#choice.value), true);
 		this.#choice.value = "";
 	} });
 	#title = h("h2", {}, "Who told whom");
-	#summary = h("p", { class: "summary", role: "status" }, "Set a fact or kill a node. The path of the news appears here.");
-	#canvas = h("div", { class: "tree", tabindex: 0, role: "group", "aria-label": "The path of the news" }, this.#tree.element);
+	#summary = h("p", { class: "summary", role: "status" }, "Set a key or kill a node. The path of the update appears here.");
+	#canvas = h("div", { class: "tree", tabindex: 0, role: "group", "aria-label": "The path of the update" }, this.#tree.element);
 	#missing = h("p", { class: "quiet" });
 	element = h("section", { class: "panel", id: "trail", "aria-label": "Who told whom" },
 		h("div", { class: "head" }, this.#title, h("span", { class: "aside" }, this.#choice,
 			h("button", { type: "button", class: "plain", name: "replay", onclick: () => this.#shown && this.play(this.#shown.id, true) }, "Replay"))),
 		this.#summary, this.#canvas, this.#missing,
-		h("p", { class: "legend" }, ...legend.map(([way, text]) => h("span", { class: way }, h("i"), text)), h("span", {}, "Slow motion; the times are real.")));
+		h("p", { class: "legend" }, ...legend.map(([way, text]) => h("span", { class: way }, h("i"), text)), h("span", {}, "The animation is slowed down, but the times shown are real.")));
 	/** @type {Trail | undefined} */
 	#shown;
 	/** By ID: how many nodes a trail had reached when it was last played or passed over.
@@ -60,7 +60,7 @@ export class Trails {
 	 * @param {Head[]} heads the oldest first
 	 */
 	async take(heads) {
-		list(this.#choice, [undefined, ...[...heads].reverse()], (t) => String(t?.id), (t) => [t ? `${clock(t.time)} ${t.title}` : "Other news"], (t) => h("option", { value: t?.id ?? "" }));
+		list(this.#choice, [undefined, ...[...heads].reverse()], (t) => String(t?.id), (t) => [t ? `${clock(t.time)} ${t.title}` : "Other updates"], (t) => h("option", { value: t?.id ?? "" }));
 		if (this.#waiting) {
 			return;
 		}

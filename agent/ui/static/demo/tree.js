@@ -209,7 +209,7 @@ export class Tree {
 	 */
 	#node(s, pill, onRoute) {
 		const group = svg("g", { class: `spot ${wayOf(s)} ${onRoute ? "route" : ""}`, transform: `translate(${s.x},${s.y})` },
-			svg("title", {}, !s.step ? `${s.name} has not got it` : s.parent ? `${s.parent.name} told ${s.name} (${s.step.way})` : s.name),
+			svg("title", {}, !s.step ? `${s.name} has not received the update` : s.parent ? `${s.parent.name} told ${s.name} (${s.step.way})` : s.name),
 			svg("rect", { y: -8.5, width: pill, height: 17, rx: 8.5 }),
 			svg("text", { x: 8, y: 4, class: "name" }, s.name),
 			svg("text", { x: pill - 7, y: 4, class: "time" }, s.step ? time(s.step.after_ms) : "not yet"));

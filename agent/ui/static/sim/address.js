@@ -63,7 +63,7 @@ export function read(query) {
 		refuse("protocol", `one of ${protocols.join(", ")}`, toy.protocol);
 	}
 	if (deadCount(settings) >= settings.nodes) {
-		refuse("dead", `less, so that one of the ${settings.nodes} is left`, 0);
+		refuse("dead", `low enough to leave one of the ${settings.nodes} nodes alive`, 0);
 		settings.dead = 0;
 	}
 	return { settings, round: whole("round", 0, 65536, 0), problems };

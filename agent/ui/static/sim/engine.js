@@ -59,7 +59,7 @@ export function play(settings, index = 0) {
 class Trial {
 	/** Whether a node knew when the round began. */
 	#known;
-	/** Whether it spreads the rumour: all who know, or fewer where nodes stop. */
+	/** Whether it spreads the rumor: all who know, or fewer where nodes stop. */
 	#active;
 	/** Contacts of each node that count towards its end. */
 	#contacts;
@@ -140,7 +140,7 @@ class Trial {
 		this.#settle();
 	}
 
-	/** Ends a round: who heard the rumour in it knows it from now on. */
+	/** Ends a round: who heard the rumor in it knows it from now on. */
 	#settle() {
 		const now = this.rounds.length - 1;
 		this.learnt.forEach((round, node) => {
@@ -187,7 +187,7 @@ class Trial {
 	}
 
 	/**
-	 * Carries the rumour to a node.
+	 * Carries the rumor to a node.
 	 *
 	 * @param {number} from
 	 * @param {number} to
@@ -213,7 +213,7 @@ class Trial {
 		return outcome;
 	}
 
-	/** Lets all who spread the rumour tell others. */
+	/** Lets all who spread the rumor tell others. */
 	#push() {
 		const { protocol } = this.settings;
 		for (let node = 0; node < this.dead.length; node++) {
@@ -285,7 +285,7 @@ class Trial {
 	}
 
 	/**
-	 * Lets all call others, and compare how often they have heard the rumour.
+	 * Lets all call others, and compare how often they have heard the rumor.
 	 *
 	 * @param {Median} median
 	 */
@@ -347,7 +347,7 @@ class Median {
 	/**
 	 * @param {number} from
 	 * @param {number} to
-	 * @param {boolean} active whether "to" spreads the rumour
+	 * @param {boolean} active whether "to" spreads the rumor
 	 * @param {boolean} knew
 	 */
 	hear(from, to, active, knew) {

@@ -43,7 +43,7 @@ function open() {
 	clearTimeout(writer);
 	const { settings, round, problems } = read(new URLSearchParams(location.search));
 	fill(element("notes"), problems.map(({ name, text, want, instead }) =>
-		h("li", {}, `The address says ${name}=${text}, but it has to be ${want}. The page shows ${instead}.`)));
+		h("li", {}, `The URL sets ${name}=${text}, but it has to be ${want}. The page uses ${instead} instead.`)));
 	shown = prepare(settings);
 	at = Math.min(round, last());
 	showSettings();
@@ -150,8 +150,8 @@ function showTable() {
 
 /** The fields of the form in place of "protocol": what stands in front of them, and their bounds. */
 const fields = /** @type {const} */ ([
-	["nodes", "People or nodes", 2, most.nodes], ["fanout", "Others that each tells or asks", 1, most.fanout],
-	["loss", "Messages that get lost, in %", 0, most.loss * 100], ["dead", "Away or dead, in %", 0, most.dead * 100], ["seed", "Random seed", 0, most.seed],
+	["nodes", "People or nodes", 2, most.nodes], ["fanout", "Fanout (contacts per round)", 1, most.fanout],
+	["loss", "Message loss, in %", 0, most.loss * 100], ["dead", "Away or dead, in %", 0, most.dead * 100], ["seed", "Random seed", 0, most.seed],
 ]);
 
 /** @param {string} name */

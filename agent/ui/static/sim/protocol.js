@@ -12,7 +12,7 @@ export const protocols = /** @type {const} */ ([
  * @property {number} nodes dead ones included
  * @property {number} fanout others that a node tells or asks in a round
  * @property {Protocol} protocol
- * @property {number} loss share of the messages with the rumour that are lost
+ * @property {number} loss share of the messages with the rumor that are lost
  * @property {number} dead share of the nodes that are down, while others do not know it
  * @property {number} seed random seed
  */

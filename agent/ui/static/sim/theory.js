@@ -11,7 +11,7 @@ import { binomial, deadCount, roundsMax, stopAfter, stops } from "./protocol.js"
  * @property {boolean} exact
  * @property {number[]} informed expected share of live nodes that know, by round
  * @property {number[]} allBy chance that all live nodes know, by round
- * @property {number} copies messages with the rumour for each live node, NaN where there is no theory
+ * @property {number} copies messages with the rumor for each live node, NaN where there is no theory
  */
 
 /**

@@ -37,12 +37,12 @@ const rules = {
 	pull: (others) => `everyone who does not know it asks ${others}`,
 	"push-pull": (others) => `everyone calls ${others}, and whoever of the two knows it tells the other`,
 	"infect-and-die": (others) => `everyone who has just heard it tells ${others}, and then never speaks of it again`,
-	"feedback-counter": (others) => `everyone who knows it tells ${others}, but stops after meeting four who knew already`,
-	"feedback-coin": (others) => `everyone who knows it tells ${others}, but after each who knew already tosses a coin and stops one time in four`,
-	"blind-counter": (others) => `everyone who knows it tells ${others}, until they have told four`,
-	"blind-coin": (others) => `everyone who knows it tells ${others}, but after each tosses a coin and stops one time in four`,
+	"feedback-counter": (others) => `everyone who knows it tells ${others}, but stops after meeting four others who already knew`,
+	"feedback-coin": (others) => `everyone who knows it tells ${others}, but has a one-in-four chance of stopping after each contact who already knew`,
+	"blind-counter": (others) => `everyone who knows it tells ${others}, until they have told four others`,
+	"blind-coin": (others) => `everyone who knows it tells ${others}, but has a one-in-four chance of stopping after each contact`,
 	"median-counter": (others) => `everyone calls ${others}; the two compare how often they have heard it, and stop when it is old news`,
-	digest: (others) => `everyone who knows it tells ${others}; once many know it, those who do not ask one other instead`,
+	digest: (others) => `everyone who knows it tells ${others}; once it is widely known, everyone who has not heard it asks one random contact instead`,
 };
 
 /** @param {Settings} settings @returns {string} what happens in a round */
@@ -57,7 +57,7 @@ export function opening(settings) {
 	const { nodes, loss } = settings;
 	const dead = deadCount(settings);
 	const scene = kind(settings) === "people"
-		? `${capital(spelled(nodes))} people stand in a circle, and Ada has heard a rumour.`
+		? `${capital(spelled(nodes))} people stand in a circle, and Ada has heard a rumor.`
 		: `One of ${nodes.toLocaleString("en")} computers has news for all the others.`;
 	const away = kind(settings) === "people" ? "away" : "dead";
 	return [
@@ -82,7 +82,7 @@ export function news(run, at) {
 	const { know, count } = rounds[at];
 	if (at === 0) {
 		const alone = live === 1 ? "Nobody else is there to hear it." : "Nobody else knows it yet.";
-		return `${people ? "Ada has heard a rumour." : "One node knows it."} ${alone}`;
+		return `${people ? "Ada has heard a rumor." : "One node knows it."} ${alone}`;
 	}
 	const fresh = people ? joined([...run.learnt.keys()].filter((node) => run.learnt[node] === at).map(name)) : count.news.toLocaleString("en");
 	const heard = count.news === 0 ? "Nobody new heard it." : `${fresh} heard it${people ? "" : " for the first time"}.`;
@@ -139,7 +139,7 @@ export function details(run, at) {
 		.map(([n, thing, what], i) => ({ text: `${counted(n, thing)} ${what}.`, news: i === 0 && count.news > 0 }));
 }
 
-/** @param {Run} run @returns {number} all messages that carried the rumour */
+/** @param {Run} run @returns {number} all messages that carried the rumor */
 export const messages = ({ rounds }) => rounds.reduce((sum, round) => sum + sent(round), 0);
 
 /** @param {Run} run @param {number} expected messages for each node by theory, or NaN @returns {string} */

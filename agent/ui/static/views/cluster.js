@@ -30,7 +30,7 @@ export function clusterPage({ root, cluster, signal }) {
 	const tiles = h("section", { class: "tiles", "aria-label": "The cluster in numbers" });
 	const canvas = h("canvas", { role: "img" });
 	const tip = h("div", { class: "tip", hidden: true });
-	const alone = h("p", { class: "empty", hidden: true }, "This agent is alone. Start another one with ", h("code", {}, "hearsay agent --join HOST:7946"), ".");
+	const alone = h("p", { class: "empty", hidden: true }, "This agent is the only member. Start another agent with ", h("code", {}, "hearsay agent --join HOST:7946"), ".");
 	const caption = h("figcaption");
 	const troubles = h("ul", { class: "rows troubles" });
 	const fine = h("p", { class: "quiet" });
@@ -63,7 +63,7 @@ export function clusterPage({ root, cluster, signal }) {
 		datacenters.hidden = remote.length === 0;
 		list(gateways, remote.map((link, i) => ({ ...link, key: String(i) })), (link) => link.key, (link) => [
 			h("a", { href: "#/members", class: link.state === "up" ? "alive" : "critical" }, h("span", { class: "mark" }), h("b", {}, link.datacenter), h("span", { class: "word" }, link.state),
-				h("small", {}, `gateway ${link.gateway || "-"}: ${link.state === "up" ? `round trip ${(1000 * link.rtt_seconds).toFixed(1)} ms` : link.problem ?? "no probe has ended yet"}`)),
+				h("small", {}, `gateway ${link.gateway || "-"}: ${link.state === "up" ? `round trip ${(1000 * link.rtt_seconds).toFixed(1)} ms` : link.problem ?? "no probe has completed yet"}`)),
 		], () => h("li"));
 		const drawn = new Set(members.map(mood));
 		fill(caption, [
@@ -73,10 +73,10 @@ export function clusterPage({ root, cluster, signal }) {
 		list(troubles, found.slice(0, troublesMax), (t) => t.key, (t) => [
 			h("a", { href: t.href, class: t.mood }, h("span", { class: "mark" }), h("b", {}, t.name), h("span", { class: "word" }, t.mood), h("small", {}, t.text)),
 		], () => h("li"));
-		const unseen = cluster.pulse ? "This token may read no member. Enter one with node:read." : "The agent has shown nothing yet. If it has ACLs, enter a token.";
-		fine.textContent = members.length === 0 ? unseen : found.length > troublesMax ? `and ${found.length - troublesMax} more` : !cluster.failing ? "The results of checks are not known yet."
+		const unseen = cluster.pulse ? "This token is not allowed to read any member. Enter a token with node:read." : "The agent has not returned any data yet. If ACLs are enabled, enter a token.";
+		fine.textContent = members.length === 0 ? unseen : found.length > troublesMax ? `and ${found.length - troublesMax} more` : !cluster.failing ? "Health check results are not available yet."
 			: found.length > 0 || !cluster.pulse ? ""
-			: cluster.pulse.info.problems.length > 0 ? "The problems of this agent, at the top of the page." : "Nothing. All members are alive, and all checks pass.";
+			: cluster.pulse.info.problems.length > 0 ? "See this agent's problems at the top of the page." : "Nothing. All members are alive, and all checks pass.";
 	};
 	cluster.watchCalmly(["members", "pulse", "checks"], signal, show);
 	followChecks(cluster, signal);
@@ -148,7 +148,7 @@ function numbers(cluster, members, services) {
 		tile("member", "members", members.length || undefined, tally([...moods].reverse(), members.map((m) => moodOf(m, cluster.checksOf(m))))),
 		tile("service", "services", services?.length, tally(statuses, (services ?? []).map((s) => partsOf(s)[0]?.[0]))),
 		tile("instance", "services", services && sum(parts), statuses.map((status) => [status, sum(parts.filter(([s]) => s === status))])),
-		tile("fact", "facts", cluster.pulse?.info.shared_facts, []),
+		tile("KV key", "facts", cluster.pulse?.info.shared_facts, []),
 	];
 }
 
@@ -194,7 +194,7 @@ function troublesOf(cluster, members, problems, services) {
 	}
 	if (together.size > 0) {
 		const some = `${gone.slice(0, 5).map((m) => m.name).join(", ")}${gone.length > 5 ? ", …" : "."}`;
-		all.push({ key: "many", mood: "dead", name: counted(gone.length, "member"), href: "#/members", text: `${partition ? "They went missing together: the network may be partitioned." : "They do not answer:"} ${some}` });
+		all.push({ key: "many", mood: "dead", name: counted(gone.length, "member"), href: "#/members", text: `${partition ? "They became unreachable at the same time, so the network may be partitioned." : "These members are not responding:"} ${some}` });
 	}
 	const rank = (/** @type {Trouble} */ t) => moods.findIndex((m) => m === t.mood);
 	return [...outagesOf(services), ...all].sort((a, b) => rank(b) - rank(a));

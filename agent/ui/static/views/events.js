@@ -34,7 +34,7 @@ export function eventsPage({ root, cluster, signal }) {
 	const rows = h("ol", { class: "story" });
 	const log = h("div", { role: "log", "aria-label": "Events, the newest first" }, rows);
 	const note = h("p", { class: "empty" }, "Nothing has happened yet.");
-	const search = h("input", { type: "search", "aria-label": "Choose events", placeholder: "Member, key, service or topic" });
+	const search = h("input", { type: "search", "aria-label": "Filter events", placeholder: "Member, key, service or topic" });
 	const pause = h("button", { class: "plain", type: "button", "aria-pressed": "false" }, "Pause");
 	root.append(h("div", { class: "head" }, h("h1", {}, "Events"), pause), h("section", { class: "panel" }, h("label", { class: "search" }, search), log, note));
 	const show = () => {
@@ -97,8 +97,8 @@ export function eventsPage({ root, cluster, signal }) {
 			if (kind === "set") {
 				add({ kind: "fact", time: c.time, by: c.writer, key: c.key, value: textOf(c.value ?? "").slice(0, 200) }, c.dot);
 			} else if (current && c.key) {
-				const what = c.merged ? `is now ${mergedText(c.merged).slice(0, 200)}` : { deleted: "was deleted", expired: "has expired" }[kind] ?? "is gone with its writer";
-				add({ kind: "fact", time: new Date().toISOString(), text: `The fact ${c.key} ${what}` });
+				const what = c.merged ? `is now ${mergedText(c.merged).slice(0, 200)}` : { deleted: "was deleted", expired: "has expired" }[kind] ?? "was removed because its writer is gone";
+				add({ kind: "fact", time: new Date().toISOString(), text: `The key ${c.key} ${what}` });
 			}
 		},
 	});
@@ -118,16 +118,16 @@ function sentence(e, cluster) {
 	const value = e.value === undefined ? "" : textOf(e.value).slice(0, 200);
 	switch (e.kind) {
 	case "fact":
-	case "service": return e.text ?? `${by} set the fact ${e.key} = ${value}`;
+	case "service": return e.text ?? `${by} set the key ${e.key} = ${value}`;
 	case "message": return `${e.message?.origin_name} sent the message "${e.message?.topic}": ${textOf(e.message?.payload ?? "").slice(0, 200)}`;
-	case "missed": return `${e.count} messages of ${e.message?.origin_name} are lost: no member has them any more`;
-	case "lagged": return `${e.count} messages are left out here: there were too many`;
-	case "resync": return `${e.count} events are left out here: there were too many`;
+	case "missed": return `${e.count} messages from ${e.message?.origin_name} were lost: no member has them any more`;
+	case "lagged": return `${e.count} messages are not shown because too many arrived at once`;
+	case "resync": return `${e.count} events are not shown because too many arrived at once`;
 	case "joined": return `${who} has joined`;
-	case "updated": return `${who} has started again, or has another name or address`;
+	case "updated": return `${who} has restarted, or changed its name or address`;
 	case "suspected": return `${who} is suspected: ${by} could not reach it`;
-	case "confirmed": return `${who} will be declared dead unless it answers`;
-	case "meta-overdue": return `The metadata of ${who} does not arrive`;
+	case "confirmed": return `${who} will be declared dead unless it responds`;
+	case "meta-overdue": return `The metadata of ${who} is overdue`;
 	case "meta-current": return `The metadata of ${who} is no longer overdue`;
 	case "unreachable": return `${who} is unreachable: dead, or behind a partition`;
 	case "recovered": return `${who} is back`;
@@ -136,17 +136,17 @@ function sentence(e, cluster) {
 	case "crashed": return `${who} has crashed: its host refuses connections`;
 	case "left": return `${who} has left (${e.reason === "goodbye" ? "graceful leave" : e.reason})`;
 	case "forgotten": return `${who} is no longer listed`;
-	case "name-conflict": return `${who} claims a name that ${by} has`;
-	case "name-resolved": return `${who} now has its name`;
+	case "name-conflict": return `${who} claims a name that ${by} already uses`;
+	case "name-resolved": return `${who} no longer has a name conflict`;
 	case "fact-set": return `${who} published the metadata ${e.key} = ${value}`;
 	case "fact-deleted": return `${who} deleted the metadata ${e.key}`;
 	case "degraded": return `${who} is degraded: ${e.reason}`;
 	case "mended": return `${who} is no longer degraded`;
-	case "partition-suspected": return `The network may be partitioned: ${e.count} members went missing together`;
+	case "partition-suspected": return `The network may be partitioned: ${e.count} members became unreachable at once`;
 	case "partition-over": return "The partition has healed";
-	case "health-changed": return !e.count ? "This agent is healthy" : `This agent is slow, or its network is (${e.count})`;
-	case "paused": return "This agent did not run for a while";
-	case "self-refuted": return `${by} suspected this agent, which refuted it`;
+	case "health-changed": return !e.count ? "This agent is healthy" : `This agent or its network is slow (local health score ${e.count})`;
+	case "paused": return "This agent's process was paused";
+	case "self-refuted": return `${by} suspected this agent, which refuted the suspicion`;
 	}
 	return [e.kind.replaceAll("-", " "), who, e.key, value, e.reason].filter(Boolean).join(" ");
 }

@@ -31,16 +31,16 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 	const actions = h("div", { class: "actions", hidden: true }, edit, remove);
 	const disputes = h("ul", { class: "rows" });
 	const conflicts = h("section", { class: "panel", hidden: true }, h("h2", {}, "Registers in conflict"),
-		h("p", { class: "quiet" }, "Their writers did not know of each other. The next write settles it."), disputes);
+		h("p", { class: "quiet" }, "These registers were written concurrently. The next write to a register resolves its conflict."), disputes);
 	root.append(
-		h("div", { class: "head" }, h("h1", {}, "Facts"), spread, h("button", { type: "button", class: "aside", name: "create", onclick: () => createKey(folder) }, "New key")),
+		h("div", { class: "head" }, h("h1", {}, "KV store"), spread, h("button", { type: "button", class: "aside", name: "create", onclick: () => createKey(folder) }, "New key")),
 		h("nav", { class: "path", "aria-label": "Folders" }, ...crumbs(folder)),
 		h("div", { class: `columns ${chosen && "chosen"}` },
 			h("section", { class: "panel" }, h("label", { class: "search" }, search), keys, note), h("section", { class: "panel value" }, details, actions)),
 		conflicts);
 	cluster.watch("pulse", signal, () => {
 		const lag = cluster.pulse?.lag;
-		spread.textContent = !lag ? "" : lag.writes > 0 ? `${counted(lag.writes, "write")} of this agent not yet at all members.` : "All members have all writes of this agent.";
+		spread.textContent = !lag ? "" : lag.writes > 0 ? `${counted(lag.writes, "write")} from this agent still replicating.` : "All writes from this agent have reached all members.";
 	});
 	const nameOf = (/** @type {string} */ id) => cluster.members.get(id)?.name ?? id.slice(0, 8);
 	const showValue = async () => {
@@ -51,14 +51,14 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 		actions.hidden = !fact;
 		edit.hidden = !fact || !editable(fact);
 		fill(details, [
-			h("h2", {}, chosen), !fact && !merged && h("p", { class: "quiet" }, "It has no value."),
+			h("h2", {}, chosen), !fact && !merged && h("p", { class: "quiet" }, "This key has no value."),
 			...fact ? [
 				h("pre", { tabindex: 0 }, textOf(fact.value ?? "")),
 				h("p", { class: "quiet" }, `Written by ${nameOf(fact.writer)} at ${clock(fact.time)}, ${since(fact.time)} ago.`,
 					fact.expires && ` It expires at ${clock(fact.expires)}.`, fact.leased && " It is removed when its writer is gone."),
-				h("p", { class: "quiet" }, unsure.length === 0 ? "All members are known to have it." : `Not yet known to have it: ${unsure.slice(0, 20).join(", ")}${unsure.length > 20 ? ` and ${unsure.length - 20} more` : ""}.`),
+				h("p", { class: "quiet" }, unsure.length === 0 ? "This value has reached all members." : `Members that may not have this value yet: ${unsure.slice(0, 20).join(", ")}${unsure.length > 20 ? ` and ${unsure.length - 20} more` : ""}.`),
 			] : [],
-			...merged ? [h("pre", { tabindex: 0 }, mergedText(merged)), h("p", { class: "quiet" }, "Only Go programs write counters, sets and registers.")] : [],
+			...merged ? [h("pre", { tabindex: 0 }, mergedText(merged)), h("p", { class: "quiet" }, "Counters, sets and registers can be written only through the Go API.")] : [],
 		]);
 	};
 	const showKeys = async () => {
@@ -70,7 +70,7 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 			return;
 		}
 		note.textContent = found.length > shownMax ? "More keys are not shown. Search to narrow the list."
-			: found.length > 0 ? "" : wanted ? "No key is found." : "There are no facts here.";
+			: found.length > 0 ? "" : wanted ? "No matching keys." : "There are no keys here.";
 		list(keys, found.slice(0, shownMax), (k) => k.key, (k) => [h("a", { href: k.types ? keyLink(k.key) : folderLink(k.key), "aria-current": k.key === chosen && "true" },
 			h("b", {}, k.key.slice(folder.length) || k.key), ...(k.types ?? []).filter((t) => t !== "value").map((t) => h("span", { class: "tag" }, t)),
 			h("small", {}, k.writer && k.time ? `${nameOf(k.writer)}, ${since(k.time)} ago` : "folder"))], () => h("li"));
@@ -95,7 +95,7 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 			h("b", {}, c.key), ...c.values.map((v) => h("p", { class: "code" }, `${textOf(v.value)} (${nameOf(v.writer)}, ${clock(v.time)})`)),
 		], () => h("li"));
 	});
-	return name || "Facts";
+	return name || "KV store";
 }
 
 /**
@@ -144,10 +144,10 @@ async function change(key, request, query = "") {
 async function createKey(folder) {
 	const key = h("input", { name: "key", value: folder, required: true, autocapitalize: "off", spellcheck: "false" });
 	const value = h("textarea", { name: "value", rows: 8, spellcheck: "false" });
-	const question = { title: "New key", text: "All members of the cluster will get it.", verb: "Create", fields: [h("label", {}, "Key", key), h("label", {}, "Value", value)] };
+	const question = { title: "New key", text: "The key will be replicated to all members of the cluster.", verb: "Create", fields: [h("label", {}, "Key", key), h("label", {}, "Value", value)] };
 	if (await confirmed(question, async () => {
 		if ((await read(key.value)).some((c) => c.kind === "set")) {
-			throw new Refused(409, "This key exists. Choose it in the list to edit it.");
+			throw new Refused(409, "This key already exists. Select it in the list to edit it.");
 		}
 		await change(key.value, { method: "PUT", body: value.value });
 	})) {

@@ -19,7 +19,7 @@ const gauges = [
 	{ name: "Failed probes per second", of: (p) => p.stats.probe_failures, rate: true, text: whole },
 	{ name: "Local health score (0 is healthy)", of: (p) => p.info.health, text: whole },
 	{ name: "Rumors being spread", of: (p) => p.stats.hot_rumors, text: whole },
-	{ name: "Own writes in flight", of: (p) => p.lag.writes, text: whole },
+	{ name: "Local writes in flight", of: (p) => p.lag.writes, text: whole },
 ];
 
 /** @type {import("../main.js").Page} */
@@ -29,8 +29,8 @@ export function gossipPage({ root, cluster, signal }) {
 	const lags = table(["Member", "Last in sync", "Writes missing here#"], "How far members are behind");
 	const drops = table(["Reason", "Since the start#", "Per second#"], "Dropped packets and messages by reason");
 	const none = h("p", { class: "quiet" });
-	root.append(h("h1", {}, "Gossip"), h("p", { class: "quiet" }, "How the gossip protocol does at this agent. The health checks of services are under ", h("a", { href: "#/services" }, "Services"), "."), board, h("div", { class: "columns" },
-		h("section", { class: "panel" }, h("h2", {}, "How long \"eventually\" is"), eventually, lags.table),
+	root.append(h("h1", {}, "Gossip"), h("p", { class: "quiet" }, "Gossip protocol statistics for this agent. The health checks of services are under ", h("a", { href: "#/services" }, "Services"), "."), board, h("div", { class: "columns" },
+		h("section", { class: "panel" }, h("h2", {}, "Replication lag"), eventually, lags.table),
 		h("section", { class: "panel" }, h("h2", {}, "Dropped"), none, drops.table)));
 	cluster.watch("pulse", signal, () => {
 		const { pulses, pulse } = cluster;
@@ -43,8 +43,8 @@ export function gossipPage({ root, cluster, signal }) {
 		}, () => h("div", { class: "panel gauge" }));
 		const { lag, stats } = pulse;
 		eventually.textContent = lag.most_seconds > 0
-			? `Half of the writes of this agent reached all members within ${duration(lag.half_seconds)}, and 99 of 100 within ${duration(lag.most_seconds)}.`
-			: "This agent has written no shared facts yet.";
+			? `Half of this agent's writes reached all members within ${duration(lag.half_seconds)}, and 99 % within ${duration(lag.most_seconds)}.`
+			: "This agent has not written to the KV store yet.";
 		const before = pulses.at(-11) ?? pulses[0];
 		const seconds = Math.max(1, (Date.parse(pulse.time) - Date.parse(before.time)) / 1000);
 		const found = Object.entries(stats.drops).filter(([, n]) => n > 0).sort(([, a], [, b]) => b - a);

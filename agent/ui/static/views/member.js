@@ -53,7 +53,7 @@ export async function memberPage({ root, cluster, name, signal }) {
 		maintenance.show(m.self, checks.some((c) => !c.ServiceID && statusOf(c) === "maintenance"));
 		fill(facts, terms([
 			["Gossip", `${m.state} for ${since(m.since)}`], ["Address", (m.addresses ?? [m.address]).join(", ")], ["Version", version], ["Zone", m.zone],
-			["Round trip from here", m.self ? "it is this agent" : rtt], ["Started", clock(new Date(m.epoch * 1000 / 256).toISOString())], ["ID", m.id],
+			["Round trip from here", m.self ? "none (this agent)" : rtt], ["Started", clock(new Date(m.epoch * 1000 / 256).toISOString())], ["ID", m.id],
 		]));
 	};
 	const showServices = async () => {
@@ -74,7 +74,7 @@ export async function memberPage({ root, cluster, name, signal }) {
 			}, () => h("tr"));
 			tests.show(checks);
 			services.table.hidden = offered.length === 0;
-			noServices.textContent = offered.length === 0 ? "It offers none." : "";
+			noServices.textContent = offered.length === 0 ? "This member has no services." : "";
 			show();
 		} catch (error) {
 			if (error instanceof Refused) {
@@ -88,7 +88,7 @@ export async function memberPage({ root, cluster, name, signal }) {
 	cluster.watch("members", signal, show);
 	repeat(2000, signal, async () => {
 		const why = await get(`/v1/hearsay/explain/${first.id}`, signal);
-		note.textContent = why.steps.length === 0 ? "This agent never had a reason to suspect it." : why.dropped > 0 ? `${why.dropped} older steps are no longer known.` : "";
+		note.textContent = why.steps.length === 0 ? "This agent has never suspected this member." : why.dropped > 0 ? `${why.dropped} older events have been discarded.` : "";
 		const told = gather(why.steps);
 		list(story, told, (s) => s.time + s.kind, steps, () => h("li"));
 		story.querySelectorAll("li").forEach((li, i) => {
@@ -108,7 +108,7 @@ export async function memberPage({ root, cluster, name, signal }) {
 		version = textOf(published.find((f) => f.key === "hearsay/version")?.value ?? "");
 		show();
 		meta.table.hidden = all.length === 0;
-		noMeta.textContent = all.length === 0 ? "It has none." : "";
+		noMeta.textContent = all.length === 0 ? "This member has no metadata." : "";
 		list(meta.body, all, (/** @type {Metadata} */ f) => f.key, (f) => [h("td", {}, f.key), h("td", { class: "code" }, textOf(f.value))], () => h("tr"));
 	});
 	repeat(3000, signal, showServices);
@@ -126,10 +126,10 @@ function gather(steps) {
 		const last = out[0];
 		if (step.kind === "member-accused" && last?.kind === "member-accused") {
 			last.names = [...last.names ?? [], step.by_name ?? step.by ?? "another member"];
-			last.text = `was not reached by ${last.names.join(", ")}`;
+			last.text = `could not be reached by ${last.names.join(", ")}`;
 		} else {
 			const names = [step.by_name ?? step.by ?? "another member"];
-			out.unshift(step.kind === "member-accused" ? { ...step, names, text: `was not reached by ${names[0]} either` } : { ...step });
+			out.unshift(step.kind === "member-accused" ? { ...step, names, text: `could not be reached by ${names[0]} either` } : { ...step });
 		}
 	}
 	return out;

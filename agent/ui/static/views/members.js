@@ -46,7 +46,7 @@ export function followChecks(cluster, signal) {
  * @returns {HTMLElement}
  */
 export function memberList(cluster, status, signal) {
-	const roll = table(["Member", "Status", "Address", "Version", "Zone", "Gossip"], "Members, those in trouble first");
+	const roll = table(["Member", "Status", "Address", "Version", "Zone", "Gossip"], "Members, unhealthy first");
 	const rest = h("p", { class: "quiet", role: "status" });
 	/** By ID. The stream of members does not have them.
 	 * @type {Map<string, string | undefined>} */
@@ -63,7 +63,7 @@ export function memberList(cluster, status, signal) {
 				h("td", { class: "quiet" }, `${m.state} for ${since(m.since)}`),
 			];
 		}, () => h("tr"));
-		rest.textContent = remainder(found.length, listMax, "No member is found.");
+		rest.textContent = remainder(found.length, listMax, "No matching members.");
 	};
 	/** @type {Finder<Member>} */
 	const finder = new Finder("Find members", "Name, address, version or zone", [...moods].reverse(), status, show);

@@ -18,7 +18,7 @@ const listMax = 200;
 
 /** @type {import("../main.js").Page} */
 export function servicesPage({ root, name, signal }) {
-	const services = table(["Service", "Instances", "Tags"], "Services and how their instances do");
+	const services = table(["Service", "Instances", "Tags"], "Services and the health of their instances");
 	const note = h("p", { class: "empty", role: "status" }, "Loading");
 	/** @type {Summary[]} */
 	let all = [];
@@ -26,7 +26,7 @@ export function servicesPage({ root, name, signal }) {
 	const show = () => {
 		const found = finder.select(all, (s) => [s.name, ...s.tags], (s, status) => partsOf(s).some(([has]) => has === status)).sort((a, b) => rank(a) - rank(b));
 		services.table.hidden = found.length === 0;
-		note.textContent = remainder(found.length, listMax, all.length > 0 ? "No service is found." : "No service is registered yet. \"hearsay register\" adds one.");
+		note.textContent = remainder(found.length, listMax, all.length > 0 ? "No matching services." : "No service is registered yet. \"hearsay register\" adds one.");
 		list(services.body, found.slice(0, listMax), (s) => s.name, (s) => [
 			h("td", { class: statuses[rank(s)] }, h("span", { class: "mark" }), h("a", { href: `#/service/${encodeURIComponent(s.name)}` }, s.name)),
 			h("td", {}, bar(s), h("small", { class: "quiet" }, words(s))),
@@ -102,15 +102,15 @@ function instancesOf(service, signal) {
 /** @type {import("../main.js").Page} */
 export async function servicePage({ root, name, signal }) {
 	const head = h("p", { class: "quiet", role: "status" });
-	const instances = table(["Instance", "Status", "Node", "Address", "Tags"], "Instances of the service, those in trouble first");
+	const instances = table(["Instance", "Status", "Node", "Address", "Tags"], "Instances of the service, unhealthy first");
 	const rest = h("p", { class: "quiet" });
 	let all = await instancesOf(name, signal);
 	const show = () => {
 		const texts = (/** @type {Instance} */ i) => [i.id, i.node, i.address, i.reason, ...i.tags, ...Object.entries(i.meta ?? {}).map((pair) => pair.join("="))];
 		const found = finder.select(all, texts, (i, status) => statusOf(i) === status).sort((a, b) => statuses.indexOf(statusOf(a)) - statuses.indexOf(statusOf(b)));
-		fill(head, [all.length === 0 ? "It has no instances." : overview(all)]);
+		fill(head, [all.length === 0 ? "This service has no instances." : overview(all)]);
 		instances.table.hidden = found.length === 0;
-		rest.textContent = remainder(found.length, listMax, "No instance is found.");
+		rest.textContent = remainder(found.length, listMax, "No matching instances.");
 		list(instances.body, found.slice(0, listMax), (i) => JSON.stringify([i.node, i.id]), (i) => [
 			h("td", {}, h("a", { href: instanceLink(name, i.node, i.id) }, i.id)),
 			h("td", {}, badge(statusOf(i)), i.reason && h("div", { class: "quiet" }, i.reason.slice(0, 300))),
@@ -140,7 +140,7 @@ export async function instancePage({ root, cluster, parts: [service = "", node =
 		const [all, ofNode] = await Promise.all([instancesOf(service, signal), get(`/v1/health/node/${encodeURIComponent(node)}`, signal)]);
 		const i = all.find((i) => i.node === node && i.id === id);
 		const own = /** @type {Check[]} */ (ofNode).filter((c) => c.ServiceID === id || !c.ServiceID);
-		fill(status, [i ? badge(statusOf(i)) : "It is not registered."]);
+		fill(status, [i ? badge(statusOf(i)) : "This instance is not registered."]);
 		fill(about, terms([
 			["ID", id], ["Service", h("a", { href: `#/service/${encodeURIComponent(service)}` }, service)], ["Node", h("a", { href: `#/member/${encodeURIComponent(node)}` }, node)],
 			["Address", i?.address], ["Tags", i && i.tags.length > 0 && h("span", {}, ...tags(i.tags))], ["Reason", i?.reason],

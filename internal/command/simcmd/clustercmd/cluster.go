@@ -24,28 +24,29 @@ import (
 // Cluster is the command "sim cluster".
 type Cluster struct {
 	Name     string `arg:"" optional:"" name:"scenario" help:"A built-in scenario or a file; the same as --scenario."`
-	Scenario string `help:"A built-in scenario, see --list, or a file (default: idle)." placeholder:"NAME"`
-	Nodes    *int   `help:"Nodes (default: the scenario's, or 64)." placeholder:"N"`
+	Scenario string `help:"Name of a built-in scenario (see --list), or a scenario file (default: idle)." placeholder:"NAME"`
+	Nodes    *int   `help:"Number of nodes (default: as set in the scenario, or 64)." placeholder:"N"`
 	Conditions
-	Dead  argument.Share `default:"0" help:"Share of nodes that die unnoticed as the scenario begins: 5% or 0.05." placeholder:"F"`
-	Seeds int            `default:"1" help:"Run on N random seeds, and print the spread of each figure (default: ${default})." placeholder:"N"`
+	Dead  argument.Share `default:"0" help:"Fraction of nodes that fail silently when the scenario begins, such as 5% or 0.05." placeholder:"F"`
+	Seeds int            `default:"1" help:"Run with N random seeds, and print how much each result varies (default: ${default})." placeholder:"N"`
 	For   time.Duration  `help:"Run at least this long, even after the scenario has ended." placeholder:"TIME"`
 	JSON  bool           `help:"Print JSON." xor:"format"`
-	CSV   bool           `help:"Print CSV, a row for each seed." xor:"format"`
-	Plot  string         `help:"Draw which nodes had a correct view, and when, to this file, .svg or .png." placeholder:"FILE"`
+	CSV   bool           `help:"Print CSV, with one row for each random seed." xor:"format"`
+	Plot  string         `help:"Write a chart of when each node had a correct view of the cluster to this .svg or .png file." placeholder:"FILE"`
 	Trace string         `help:"Write each packet and event to this file, as JSON lines." placeholder:"FILE"`
 	List  bool           `help:"List the built-in scenarios."`
-	Show  string         `help:"Print a built-in scenario, to read or to change." placeholder:"NAME"`
+	Show  string         `help:"Print the source of a built-in scenario." placeholder:"NAME"`
 
 	setting
 }
 
 // Help explains the command, for --help.
 func (*Cluster) Help() string {
-	return "A scenario says which faults happen and when. The report has\n" +
-		"convergence, detection, false positives, traffic and staleness. Invariants are checked all the time; a\n" +
-		"violation ends the run. Built-in scenarios: " + names() + ".\n" +
-		"A scenario of your own is a text file; docs/reference/simulator.md describes the language, --show prints examples."
+	return "A scenario defines which faults happen and when. " +
+		"The report covers convergence, failure detection, false positives, traffic and staleness. " +
+		"Invariants are checked continuously, and a violation ends the run. Built-in scenarios: " + names() + ".\n\n" +
+		"You can also write your own scenario as a text file. " +
+		"The language is described in docs/reference/simulator.md, and --show prints examples."
 }
 
 // Validate is called by kong after parsing. It reads the scenario, so that its

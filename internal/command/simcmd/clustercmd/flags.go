@@ -17,11 +17,11 @@ import (
 // Conditions holds the flags for the conditions of a cluster. Those that are not given come
 // from the scenario.
 type Conditions struct {
-	Profile *scenario.Profile `help:"Timing of the protocol, and links that suit it: lan, wan, local (default: lan)." placeholder:"NAME"`
+	Profile *scenario.Profile `help:"Preset for the protocol's timing and the simulated links: lan, wan, local (default: lan)." placeholder:"NAME"`
 	Latency *time.Duration    `help:"Minimum one-way latency (default: lan 200us, wan 40ms, local 50us)." placeholder:"TIME"`
 	Jitter  *time.Duration    `help:"Maximum random delay added to each packet (default: lan 600us, wan 20ms, local 50us)." placeholder:"TIME"`
-	Loss    *argument.Share   `help:"Share of datagrams lost: 5% or 0.05 (default: 0)." placeholder:"P"`
-	Cost    *time.Duration    `help:"CPU time for each packet sent or received, one after another (default: 0s; a real one takes some 5us)." placeholder:"TIME"`
+	Loss    *argument.Share   `help:"Fraction of UDP packets that are lost, such as 5% or 0.05 (default: 0)." placeholder:"P"`
+	Cost    *time.Duration    `help:"CPU time that a node spends on each packet it sends or receives, one packet at a time (default: 0s; a real node takes about 5us)." placeholder:"TIME"`
 	Seed    uint64            `default:"1" help:"Random seed: the same seed gives the same run (default: ${default})."`
 }
 

@@ -22,11 +22,11 @@ import (
 
 // Plan is the command "sim plan".
 type Plan struct {
-	Nodes int `default:"100" help:"Nodes of the cluster that is planned (default: ${default})." placeholder:"N"`
+	Nodes int `default:"100" help:"Number of nodes in the planned cluster (default: ${default})." placeholder:"N"`
 	Conditions
-	Seeds     *int    `help:"Random seeds to simulate; more narrow the confidence intervals (default: 10; fewer for large clusters)." placeholder:"N"`
-	Zones     int     `default:"1" help:"Spread the nodes over so many zones, and give the bytes between them." placeholder:"N"`
-	Bandwidth float64 `help:"Megabits a second of each node's link, for the time of a large message (default: no limit)." placeholder:"MBIT"`
+	Seeds     *int    `help:"Number of random seeds to simulate; more seeds give narrower confidence intervals (default: 10; fewer for large clusters)." placeholder:"N"`
+	Zones     int     `default:"1" help:"Spread the nodes over this many zones, and report the cross-zone traffic." placeholder:"N"`
+	Bandwidth float64 `help:"Bandwidth of each node's link in Mbit/s, used to estimate the delivery time of a large message (default: no limit)." placeholder:"MBIT"`
 	JSON      bool    `help:"Print JSON."`
 
 	setting
@@ -34,9 +34,9 @@ type Plan struct {
 
 // Help explains the command, for --help.
 func (*Plan) Help() string {
-	return "How fast it forms, how fast a write reaches all, how fast a crash is noticed, and what a node sends and\n" +
-		"holds at rest. Simulated with the real protocol, with 95 %\n" +
-		"confidence intervals, beside the formulas of memberlist."
+	return "Estimates how quickly the cluster forms, replicates a write and detects a crash, and how much traffic and memory an idle node needs. " +
+		"The results come from simulating the real protocol. " +
+		"They are shown with 95 % confidence intervals, and compared with memberlist's formulas."
 }
 
 //go:embed plan.txt

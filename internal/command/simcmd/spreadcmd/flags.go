@@ -12,18 +12,18 @@ import (
 
 // Model holds the flags that say what to simulate, except the protocol.
 type Model struct {
-	Nodes   *int            `help:"Nodes, dead ones included (default: 7, the example; up to 10,000,000)." placeholder:"N"`
-	Fanout  int             `default:"3" short:"k" help:"Targets each node draws per round (default: ${default})." placeholder:"K"`
-	Rounds  *int            `help:"Stop after this many rounds; 0 until done (default: 0; in the example 3)." placeholder:"N"`
-	Loss    argument.Share  `default:"0" help:"Chance that a payload is lost: 5% or 0.05." placeholder:"P"`
-	Dead    argument.Share  `default:"0" help:"Share of nodes that are down, unnoticed: 5% or 0.05." placeholder:"F"`
-	DeadFor epidemic.Outage `default:"forever" help:"Dead nodes stay dead forever, or others are down each round: forever, round." placeholder:"TIME"`
-	Order   *epidemic.Order `help:"Nodes act at once, or one after another: sync, turn (default: sync; in the example turn)." placeholder:"ORDER"`
-	Stop    int             `default:"0" help:"k of rumor mongering (default: 4) or cap of median-counter (default: log log n)." placeholder:"K"`
-	Trials  *int            `help:"Runs to average over (default: by size, up to 1,000; in the example 1)." placeholder:"N"`
+	Nodes   *int            `help:"Number of nodes, including dead nodes (default: 7, as in the example; up to 10,000,000)." placeholder:"N"`
+	Fanout  int             `default:"3" short:"k" help:"Number of random peers that each node contacts per round (default: ${default})." placeholder:"K"`
+	Rounds  *int            `help:"Stop after this many rounds; 0 runs to completion (default: 0, or 3 in the example)." placeholder:"N"`
+	Loss    argument.Share  `default:"0" help:"Probability that a payload is lost, such as 5% or 0.05." placeholder:"P"`
+	Dead    argument.Share  `default:"0" help:"Fraction of nodes that are down without the others knowing, such as 5% or 0.05." placeholder:"F"`
+	DeadFor epidemic.Outage `default:"forever" help:"Whether the same nodes stay down (forever), or different nodes are down in each round (round)." placeholder:"TIME"`
+	Order   *epidemic.Order `help:"Whether nodes act simultaneously (sync) or one after another (turn) (default: sync, or turn in the example)." placeholder:"ORDER"`
+	Stop    int             `default:"0" help:"When nodes stop spreading a rumor: the parameter k of rumor mongering (default: 4), or the counter limit of median-counter (default: log log n)." placeholder:"K"`
+	Trials  *int            `help:"Number of runs to average (default: up to 1,000 depending on the cluster size, or 1 in the example)." placeholder:"N"`
 	Seed    uint64          `default:"1" help:"Random seed: the same seed gives the same output (default: ${default})."`
 	Start   string          `default:"A" help:"Node at which the first update starts, a letter or an index (default: ${default})." placeholder:"NODE"`
-	Updates int             `default:"1" help:"Updates that spread at once, from neighboring nodes (default: ${default})." placeholder:"N"`
+	Updates int             `default:"1" help:"Number of updates that spread concurrently, starting from neighboring nodes (default: ${default})." placeholder:"N"`
 }
 
 // The small example that is shown without flags.
@@ -119,7 +119,7 @@ func nodeName(i int) string { return string(rune('A' + i)) }
 type Output struct {
 	JSON bool   `help:"Print JSON." xor:"format"`
 	CSV  bool   `help:"Print CSV." xor:"format"`
-	Plot string `help:"Draw to this file, .svg or .png." placeholder:"FILE"`
+	Plot string `help:"Write a chart to this .svg or .png file." placeholder:"FILE"`
 }
 
 // check finds out whether the plot can be drawn before anything runs.

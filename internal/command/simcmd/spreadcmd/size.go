@@ -19,15 +19,15 @@ import (
 
 // Size answers which fanout and interval reach all nodes in time.
 type Size struct {
-	Nodes       *int              `required:"" help:"Nodes, dead ones included." placeholder:"N"`
+	Nodes       *int              `required:"" help:"Number of nodes, including dead nodes." placeholder:"N"`
 	Within      *time.Duration    `required:"" help:"Time by which all live nodes must have the update." placeholder:"TIME"`
 	Interval    time.Duration     `help:"Time between rounds (default: the longest that meets --within)." placeholder:"TIME"`
-	Probability argument.Share    `default:"0.999" help:"Chance that all know in time (default: ${default})." placeholder:"P"`
+	Probability argument.Share    `default:"0.999" help:"Required probability that all live nodes receive the update in time (default: ${default})." placeholder:"P"`
 	Protocol    epidemic.Protocol `default:"push-pull" help:"push, pull or push-pull (default: ${default})." placeholder:"NAME"`
-	Loss        argument.Share    `default:"0" help:"Chance that a payload is lost: 5% or 0.05." placeholder:"P"`
-	Dead        argument.Share    `default:"0" help:"Share of nodes that are down, unnoticed." placeholder:"F"`
-	DeadFor     epidemic.Outage   `default:"forever" help:"Dead nodes stay dead forever, or others are down each round." placeholder:"TIME"`
-	Trials      int               `default:"0" help:"Runs that check the result; 0 chooses by cluster size, up to 5,000." placeholder:"N"`
+	Loss        argument.Share    `default:"0" help:"Probability that a payload is lost, such as 5% or 0.05." placeholder:"P"`
+	Dead        argument.Share    `default:"0" help:"Fraction of nodes that are down without the others knowing." placeholder:"F"`
+	DeadFor     epidemic.Outage   `default:"forever" help:"Whether the same nodes stay down (forever), or different nodes are down in each round (round)." placeholder:"TIME"`
+	Trials      int               `default:"0" help:"Number of runs that verify the result; 0 chooses up to 5,000 depending on the cluster size." placeholder:"N"`
 	Seed        uint64            `default:"1" help:"Random seed (default: ${default})."`
 	JSON        bool              `help:"Print JSON." xor:"format"`
 	CSV         bool              `help:"Print CSV." xor:"format"`

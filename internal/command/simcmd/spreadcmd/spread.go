@@ -22,13 +22,15 @@ type Spread struct {
 
 // Help explains the toy, for "hearsay sim spread --help".
 func (Spread) Help() string {
-	return `Without flags it runs a small example: seven nodes A-G, fanout 3, three rounds, one update at A; each round
-prints what every node knows. Its nodes act one after another and pass on what reached
-them earlier in the same round (--order turn). --theory adds both orders, each beside its theory.
-With --nodes or --trials nodes act all at once on what they knew when the round began
-(--order sync), and theory describes that alone beyond seven nodes.
+	return `Without flags, the command runs a small example with seven nodes (A-G), a fanout of 3 and three rounds.
+One update starts at A, and the command prints what every node knows after each round.
+In the example, nodes act one after another, so they can pass on an update in the round in which they
+receive it (--order turn). Add --theory to compare both orders with their theoretical predictions.
 
-"run" may be left out; its flags are listed by "run --help".`
+With --nodes or --trials, all nodes act simultaneously on what they knew at the start of the round
+(--order sync). For more than seven nodes, predictions are available only for this order.
+
+"run" is the default subcommand. To list its flags, use "run --help".`
 }
 
 // Once is the simulation of one protocol.
@@ -36,7 +38,7 @@ type Once struct {
 	Model
 	Output
 	Protocol epidemic.Protocol `default:"push" help:"push, pull, push-pull, infect-and-die, feedback-counter, feedback-coin, blind-counter, blind-coin, median-counter or digest (default: ${default})." placeholder:"NAME"`
-	Theory   bool              `help:"After a single small run, show averages and theory for both orders."`
+	Theory   bool              `help:"After a single small run, show simulated averages and theoretical predictions for both values of --order."`
 	Chart    string            `default:"coverage" enum:"coverage,rounds,copies,residue" help:"What to tabulate and to --plot: ${enum}; rounds and copies are shown by cluster size."`
 }
 

@@ -16,9 +16,9 @@ import (
 
 // Replay is the command that plays a schedule from a file.
 type Replay struct {
-	File   string `arg:"" type:"existingfile" help:"A schedule, as sim swarm writes it."`
+	File   string `arg:"" type:"existingfile" help:"A fault schedule written by hearsay sim swarm."`
 	Lines  int    `default:"60" help:"Number of final lines of the packet trace to print (default: ${default})." placeholder:"N"`
-	Events bool   `help:"Print what nodes learn, and leave out what they send."`
+	Events bool   `help:"Print the events that nodes observe, and omit the packets that they send."`
 
 	schedule *swarm.Schedule
 }

@@ -29,16 +29,16 @@ type Swarm struct {
 	Seed     string        `default:"commit" help:"Random seed of the first run: a number, commit (derived from this build's commit), or random (default: ${default})." placeholder:"SEED"`
 	Runs     int           `default:"0" help:"Maximum number of runs; with 0, only --for limits them (default: ${default})." placeholder:"N"`
 	For      time.Duration `default:"1m" help:"Time limit, not counting shrinking; unfinished runs are discarded (default: ${default})." placeholder:"TIME"`
-	Nodes    int           `default:"0" help:"Maximum nodes in a run; 0: each seed draws 2 to 100 (default: ${default})." placeholder:"N"`
-	Horizon  time.Duration `default:"0s" help:"Maximum virtual time of a run's faults; 0s means 30m (default: ${default})." placeholder:"TIME"`
-	Services bool          `help:"Give every run services and their catalog; otherwise a third of the runs have them."`
-	Workers  int           `default:"0" help:"Parallel runs; 0: one for each CPU (default: ${default})." placeholder:"N"`
-	Twice    int           `default:"20" help:"Run each N-th schedule twice and compare the traces; 0: none (default: ${default})." placeholder:"N"`
+	Nodes    int           `default:"0" help:"Maximum number of nodes in a run; with 0, each run picks between 2 and 100 (default: ${default})." placeholder:"N"`
+	Horizon  time.Duration `default:"0s" help:"Maximum virtual time during which a run injects faults; 0s means 30m (default: ${default})." placeholder:"TIME"`
+	Services bool          `help:"Simulate services and the catalog in every run, instead of in a third of the runs."`
+	Workers  int           `default:"0" help:"Number of parallel runs; 0 means one per CPU (default: ${default})." placeholder:"N"`
+	Twice    int           `default:"20" help:"Run every Nth schedule twice and compare the traces; 0 turns this off (default: ${default})." placeholder:"N"`
 	Fails    int           `default:"1" help:"Stop after N failures (default: ${default})." placeholder:"N"`
-	Shrink   time.Duration `default:"10m" help:"Longest time to shrink each failing schedule; 0s: do not shrink it (default: ${default})." placeholder:"TIME"`
+	Shrink   time.Duration `default:"10m" help:"Maximum time to spend shrinking each failing schedule; 0s turns shrinking off (default: ${default})." placeholder:"TIME"`
 	Out      string        `default:"." type:"existingdir" help:"Directory for the files of failing schedules (default: ${default})." placeholder:"DIR"`
-	Hashes   string        `help:"Write the seed and the trace hash of each run to this file, by seed: two builds of one commit must write the same." placeholder:"FILE"`
-	Marks    bool          `help:"Fail if a situation that the runs should reach never occurred."`
+	Hashes   string        `help:"Write each run's random seed and trace hash to this file, sorted by seed. Two builds of the same commit must produce identical files." placeholder:"FILE"`
+	Marks    bool          `help:"Fail if the runs never reach one of the situations that they are meant to cover."`
 	JSON     bool          `name:"json" help:"Print the summary as JSON."`
 }
 
