@@ -145,13 +145,13 @@ func TestStartAndCloseLeaveNothingBehind(t *testing.T) {
 	}
 	defer closeNode(t, startQuiet(t, network, 2, 1))
 	cycle(100) // pools and tables of the runtime reach their size
-	before := footprint()
+	heapBefore, before := heap.Held(), footprint()
 	cycle(rounds)
-	after := footprint()
+	heapAfter, after := heap.Held(), footprint()
 	if after.goroutines > before.goroutines {
 		t.Errorf("%d goroutines after %d rounds, were %d", after.goroutines, rounds, before.goroutines)
 	}
-	if grown := int64(after.heap) - int64(before.heap); grown > 256<<10 {
+	if grown := int64(heapAfter) - int64(heapBefore); grown > 256<<10 {
 		t.Errorf("heap grew by %d bytes in %d rounds", grown, rounds)
 	}
 }
@@ -186,6 +186,7 @@ func TestStartAndCloseOverSocketsLeaveNothingBehind(t *testing.T) {
 		}
 	}
 	cycle(10)
+	heap.Held() // finalizers close the files that earlier tests have dropped, which could hide a leak
 	before := footprint()
 	cycle(100)
 	// The seed's ends of the streams see the close a moment later.
@@ -193,17 +194,16 @@ func TestStartAndCloseOverSocketsLeaveNothingBehind(t *testing.T) {
 		if ctx.Err() != nil {
 			t.Fatalf("after: %+v, before: %+v", after, before)
 		}
-		runtime.Gosched()
+		<-time.After(100 * time.Millisecond)
 	}
 }
 
 type process struct {
 	goroutines, files int
-	heap              uint64
 }
 
 func footprint() process {
-	p := process{heap: heap.Held(), goroutines: runtime.NumGoroutine()}
+	p := process{goroutines: runtime.NumGoroutine()}
 	if entries, err := os.ReadDir("/proc/self/fd"); err == nil { // Linux; elsewhere 0 both times
 		p.files = len(entries)
 	}
