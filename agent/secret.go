@@ -51,6 +51,9 @@ func InitFor(dir, data string) (seal.ClusterID, error) {
 }
 
 func initWith(dir string, newRing func(io.Reader) (*seal.Ring, error)) (seal.ClusterID, error) {
+	// The first call syncs the new directories. It cannot do that in a parent that is not readable, so only
+	// the second call decides whether the path is usable.
+	_ = snapshot.OS().MkdirAll(dir)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return seal.ClusterID{}, fmt.Errorf("init: %w", err)
 	}

@@ -63,10 +63,11 @@ func OS() FS { return osFS{} }
 type osFS struct{}
 
 func (o osFS) MkdirAll(dir string) error {
-	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+	parent := filepath.Dir(dir)
+	isRoot := parent == dir // on Windows, the root of a drive may not exist
+	if _, err := os.Stat(dir); isRoot || !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	parent := filepath.Dir(dir)
 	if err := o.MkdirAll(parent); err != nil {
 		return err
 	}
