@@ -43,7 +43,7 @@ type System struct{ *net.Resolver }
 func (r System) LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error) {
 	ips, err := r.Resolver.LookupNetIP(ctx, network, host)
 	if errors.Is(absent(err), ErrNoAddress) && runtime.GOOS == "linux" { // other systems also find names without DNS
-		strict := net.Resolver{PreferGo: true, StrictErrors: true}
+		strict := net.Resolver{PreferGo: true, StrictErrors: true, Dial: r.Dial}
 		return strict.LookupNetIP(ctx, network, host)
 	}
 	return ips, err
