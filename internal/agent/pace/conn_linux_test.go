@@ -100,3 +100,16 @@ func TestAWriteOutlastsItsDeadlineWhileTheLinkDelivers(t *testing.T) {
 		}
 	}
 }
+
+func TestTheKernelReportsWhatAClientHasAcknowledged(t *testing.T) {
+	c, ended := connect(t)
+	defer c.Close()
+	_, err := c.Write(make([]byte, PartMax))
+	check(t, errors.Join(err, c.tcp.CloseWrite()))
+	check(t, <-ended)
+	_, err = io.Copy(io.Discard, c) // the client's FIN acknowledges everything
+	check(t, err)
+	if got := c.path(c.tcp); got.acked < PartMax || got.moving {
+		t.Errorf("%+v, want at least %d bytes acknowledged and none in flight", got, PartMax)
+	}
+}
