@@ -360,3 +360,52 @@ func TestADeletionRevokesATokenThatThePrimaryDoesNotKnow(t *testing.T) {
 	us.write("DELETE", path, "", "200 true")
 	us.reads(path, "404")
 }
+
+func TestRequestsReachTheDatacenterThatOwnsTheirData(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(file, []byte("the-management-token"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ruled := func(c *Config) {
+		c.ACL, c.TokenFile, c.ACLDefaultTokenFile = ACLEnforce, file, file
+		c.PrimaryDatacenter = "eu"
+		c.GatewayAllow = []string{"writes"}
+	}
+	w := newWorld(t, "eu", "us")
+	eu, us := w.gateway(ruled), w.gateway(ruled)
+	const token = "?token=the-management-token"
+	us.reads("/v1/catalog/nodes?dc=eu", "eu1")
+	us.reads("/v1/acl/tokens"+token, "200 ")
+	us.write("GET", "/v1/agent/self?dc=eu", "", `"us2"`)
+
+	// The primary owns policies, roles and global tokens, and the secondary copies them.
+	us.write("PUT", "/v1/acl/policy"+token, `{"Name": "everywhere"}`, "200 ")
+	us.write("PUT", "/v1/acl/role"+token, `{"Name": "everywhere"}`, "200 ")
+	us.write("PUT", "/v1/acl/token"+token, `{"Description": "everywhere"}`, "200 ")
+	for _, list := range []string{"policies", "roles", "tokens"} {
+		eu.write("GET", "/v1/acl/"+list+token, "", "everywhere")
+		us.reads("/v1/acl/"+list+token, "everywhere")
+	}
+	us.reads("/v1/acl/replication", `"Running":true`)
+	const local = "0b9e7d21-3c44-4f5a-8d6e-1a2b3c4d5e6f"
+	us.write("PUT", "/v1/acl/token"+token, `{"AccessorID": "`+local+`", "Local": true}`, "200 ")
+	us.write("PUT", "/v1/acl/token/"+local+token, `{"Description": "changed"}`, "200 ")
+	eu.write("GET", "/v1/acl/token/"+local+token, "", "404 ")
+
+	// A registration names its datacenter in the body.
+	for addr, status := range map[string]string{"10.0.0.1": "passing", "10.0.0.2": "critical"} {
+		us.write("PUT", "/v1/catalog/register"+token, fmt.Sprintf(
+			`{"Datacenter": "eu", "Node": %[1]q, "Address": %q, "Service": {"Service": %[1]q}, "Check": {"Name": "up", "Status": %[1]q}}`, status, addr), "200 ")
+		eu.resolves(status+".node.eu", addr)
+		us.resolves(status+".node.eu", addr)
+	}
+	us.resolves("passing.service.eu", "10.0.0.1")
+	us.resolves("critical.service.eu", "NXDOMAIN")
+	us.resolves("0a000001.addr.eu", "10.0.0.1")
+	eu.write("POST", "/v1/query"+token, `{"Name": "site", "Service": {"Service": "passing"}, "DNS": {"TTL": "7s"}}`, "200 ")
+	us.resolves("site.query.eu", "\t7\tIN\tA\t10.0.0.1")
+	us.write("PUT", "/v1/catalog/deregister"+token, `{"Datacenter": "eu", "Node": "passing"}`, "200 ")
+	us.resolves("passing.node.eu", "NXDOMAIN")
+}

@@ -37,7 +37,7 @@ func TestAnswersShowWhatTheDefaultTokenMayRead(t *testing.T) {
 			Node: node, Mode: mode, Logger: discard, Loaded: func() error { return loading }, Save: func(context.Context) error { return nil },
 		})
 		s, c := serverOf(t, func(c *Config) { c.Tokens, c.Audit = store, audit.To(slog.NewTextHandler(&lines, nil)) })
-		offer(t, c, catalog.Service{Name: "web", Address: "10.0.0.1"}, catalog.Service{Name: "db", Address: "10.0.0.2", Tags: []string{"primary"}},
+		offer(t, c, catalog.Service{Name: "web", Address: "10.0.0.1"}, catalog.Service{Name: "db", Address: "10.0.0.2", Tags: []string{"primary", "west.eu"}},
 			catalog.Service{Name: "alias", Address: "db.service.consul"})
 		use := func(rules string) {
 			p, secret := acl.Policy{Name: tokens.NewID(), Rules: rules}, tokens.NewID()
@@ -67,7 +67,10 @@ func TestAnswersShowWhatTheDefaultTokenMayRead(t *testing.T) {
 			t.Errorf("%s: an alias of db: %s", mode, got)
 		}
 		use(`service_prefix "" { policy = "read" }`)
-		want(miekg.RcodeNameError, web, host)
+		want(miekg.RcodeNameError, web, host, "1.node.consul.", "eu.db.service.consul.")
+		if m := s.ask("consul", miekg.TypeNS); (len(m.Answer) > 0) != (mode == tokens.Log) {
+			t.Errorf("%s: name servers without node:read: %s", mode, told(m))
+		}
 		want(miekg.RcodeRefused, "1.0.0.127.in-addr.arpa.")
 		store.SetDefault("unknown")
 		want(miekg.RcodeServerFailure, web)

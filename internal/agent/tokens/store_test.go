@@ -247,3 +247,30 @@ func TestTheRevocationOfALocalTokenSparesThoseOfOtherDatacenters(t *testing.T) {
 		})
 	}
 }
+
+func TestAManagementTokenCanBeRemoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := cluster(t, 1, new(atomic.Bool))[0]
+		s.SetManagement(secret)
+		s.SetManagement("")
+		if _, err := s.Resolve(secret); !errors.Is(err, acl.ErrNotFound) {
+			t.Errorf("got %v, want ErrNotFound", err)
+		}
+	})
+}
+
+func TestARevocationExpiresOnlyIfItsTokenDoes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := cluster(t, 1, new(atomic.Bool))[0]
+		for _, expires := range []time.Time{{}, time.Now().Add(time.Hour)} {
+			id := NewID()
+			_, err := s.CreateToken(t.Context(), &acl.Token{Accessor: id, Hash: acl.HashOf(NewID()), Expires: expires})
+			check(t, err)
+			_, err = s.Revoke(t.Context(), acl.TokenKey, id, false)
+			check(t, err)
+			if f, found := s.facts.Get(acl.RevokedKey + id); !found || f.Expires.IsZero() != expires.IsZero() {
+				t.Errorf("the token expires at %v, and its revocation is %+v", expires, f)
+			}
+		}
+	})
+}
