@@ -248,9 +248,6 @@ type Erase struct {
 // far; see [confirm.Wait]. The machine keeps the input until it sets Done, in this step or a later one.
 type Confirm confirm.Wait
 
-// Barrier waits until readers here see the writes of all live members; see [confirm.Barrier].
-type Barrier confirm.Barrier
-
 // Replicate waits for copies of a write of shared facts; see [copies.Wait]. The machine keeps the input until it
 // sets Outcome, in this step or a later one, or until it is abandoned.
 type Replicate copies.Wait
@@ -267,7 +264,6 @@ type Clock struct{ Wall int64 }
 
 func (*Write) input()        {}
 func (*Erase) input()        {}
-func (*Barrier) input()      {}
 func (*Confirm) input()      {}
 func (*Replicate) input()    {}
 func (*Abandon) input()      {}

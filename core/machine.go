@@ -212,8 +212,6 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		in.Dot, in.Err = m.facts.Put(now, in.Change)
 	case *Erase:
 		in.Dot, in.Err = m.erase(now, in)
-	case *Barrier:
-		m.confirm.AddBarrier(now, (*confirm.Barrier)(in))
 	case *Confirm:
 		m.copies.Release()
 		m.confirm.Add(now, (*confirm.Wait)(in))

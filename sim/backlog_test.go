@@ -75,22 +75,6 @@ func TestAWriteBehindABacklogWaitsForItsTurn(t *testing.T) {
 	}
 }
 
-func TestABarrierDoesNotPassBeforeTheBacklogOfAMember(t *testing.T) {
-	c, _ := behindOneLink(t, 1)
-	hasAll := showKey(c, span(0, 1), putMany(t, c, 5, 500, 500))
-	for round, passed := 0, false; !passed; round++ {
-		ended, hadAll := false, hasAll()
-		c.Step(0, &core.Barrier{Then: func(ok bool) { ended, passed = true, ok }})
-		until(t, c, 10*time.Second, "the barrier has ended", func() bool { return ended })
-		switch {
-		case passed && !hasAll():
-			t.Fatalf("barrier %d passes without the last write", round)
-		case !passed && (hadAll || round > 100):
-			t.Fatalf("barrier %d fails; the backlog had arrived: %v", round, hadAll)
-		}
-	}
-}
-
 // The limits are the times without a window, and a round trip for the packet train.
 func TestABurstOnAWideLinkDoesNotWaitForTheWindow(t *testing.T) {
 	const ms = time.Millisecond

@@ -105,15 +105,6 @@ func (r replica) Confirm(ctx context.Context) (lacking []Member, err error) {
 	return lacking, err
 }
 
-// Barrier lets time pass until a [core.Barrier] has ended.
-func (r replica) Barrier(ctx context.Context) bool {
-	var done, passed bool
-	if r.usable() == nil {
-		r.lab.cluster.Step(r.index, &core.Barrier{Then: func(ok bool) { done, passed = true, ok }})
-	}
-	return r.wait(ctx, func() bool { return done }) == nil && passed
-}
-
 // Await implements [view.Replica]: time does not pass by waiting.
 func (r replica) Await(ctx context.Context, seen uint64) bool {
 	return ctx.Err() == nil && r.Shared().Edition() > seen

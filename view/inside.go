@@ -25,8 +25,6 @@ func (inside) DeleteOlder(ctx context.Context, f Facts, keys []string, before ti
 	return f.eraseAll(ctx, keys, before.UnixMilli())
 }
 
-func (inside) ProveCurrent(ctx context.Context, f Facts) bool { return f.proveCurrent(ctx) }
-
 func (inside) Rewriting(f Facts) Facts {
 	f.rewrites = true
 	return f

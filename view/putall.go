@@ -44,6 +44,11 @@ func (f Facts) PutAll(ctx context.Context, writes []FactWrite) (taken, changed i
 					step(&in)
 					err = in.Err
 				}
+				if isHeld && f.rewrites && errors.Is(err, ErrFactsFull) { // an equal value takes no more room, whoever wrote it first
+					in.Restores = true
+					step(&in)
+					err = in.Err
+				}
 				if err != nil {
 					refused = fmt.Errorf("put fact %q: %w", w.Key, err)
 					return
@@ -70,22 +75,6 @@ func (f Facts) lacksNothing() bool {
 	}
 	fresh := r.Freshness()
 	return fresh.Age == 0 && len(fresh.Missing) == 0 && len(fresh.Behind) == 0
-}
-
-// proveCurrent reports whether the node has the writes that all members have made so far. Unlike lacksNothing it asks
-// them, and so it notices a partition that has just begun.
-func (f Facts) proveCurrent(ctx context.Context) bool {
-	r, hasPeers := f.replica.(barrier)
-	if !hasPeers {
-		return true
-	}
-	return len(r.Freshness().Missing) == 0 && r.Barrier(ctx) && f.lacksNothing()
-}
-
-// barrier is a [Replica] that steps its machine with a [core.Barrier], and waits for the result.
-type barrier interface {
-	Barrier(ctx context.Context) (passed bool)
-	Freshness() Freshness
 }
 
 // holds reports whether a key already has what is to be written, without a TTL or a lease.

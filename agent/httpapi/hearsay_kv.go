@@ -63,7 +63,7 @@ func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	h.awaitFacts(r.Context()) // needed to skip the keys that already have the imported value
+	h.awaitFacts(r.Context()) // needed to count the keys that already have the imported value
 	in := intake{ctx: r.Context(), node: h.node, caller: callerOf(r), prefix: q.Get("prefix"), facts: userFacts(h.node, q.Get("prefix"))}
 	if in.prefix != "" {
 		in.prefix = strings.TrimSuffix(in.prefix, "/") + "/" // as facts has it
@@ -101,7 +101,6 @@ type intake struct {
 	lines  []int // in which the entries of batch begin
 	line   int   // of the entry at which the import is, or has failed; 0 outside of entries
 	bytes  int   // in batch
-	asked  bool  // the members, whether this agent is current
 	report api.ImportReport
 }
 
@@ -188,7 +187,6 @@ func (in *intake) add(e *api.KVEntry) error {
 		in.report.Expired++
 		return nil
 	}
-	in.checkSkip(e)
 	in.batch = append(in.batch, hearsay.FactWrite{Key: e.Key, Value: string(e.Value), Terms: terms})
 	in.lines = append(in.lines, in.line)
 	if in.bytes += len(e.Key) + len(e.Value); len(in.batch) < intakeEntries && in.bytes < intakeBytes {
@@ -197,23 +195,14 @@ func (in *intake) add(e *api.KVEntry) error {
 	return in.flush()
 }
 
-// checkSkip decides at the first value that the agent has already whether the import may skip such values.
-func (in *intake) checkSkip(e *api.KVEntry) {
-	if in.asked {
-		return
-	}
-	f, found := in.facts.Get(e.Key)
-	in.asked = found && f.Value == string(e.Value)
-	if in.asked && !door.ProveCurrent(in.ctx, in.facts) {
-		in.facts = door.Rewriting(in.facts)
-	}
-}
-
 // flush writes the entries of the batch. It slows down if the other members cannot keep up.
+//
+// It also writes values that the agent already has. Otherwise they would keep their old timestamps, and an earlier
+// deletion that arrives after the import would remove them.
 func (in *intake) flush() error {
 	defer func() { in.batch, in.lines, in.bytes = in.batch[:0], in.lines[:0], 0 }()
 	for left := in.batch; len(left) > 0; {
-		taken, changed, err := in.facts.PutAll(in.ctx, left)
+		taken, changed, err := door.Rewriting(in.facts).PutAll(in.ctx, left)
 		in.report.Written += changed
 		in.report.Unchanged += taken - changed
 		left = left[taken:]

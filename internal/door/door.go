@@ -59,9 +59,5 @@ func DeleteOlder(ctx context.Context, f view.Facts, keys []string, before time.T
 	return hinge.Open(f).DeleteOlder(ctx, f, keys, before)
 }
 
-// ProveCurrent asks all members, and reports whether the node has the writes that they have made so far. Only then
-// may a write of an equal value be skipped. It takes a round trip, or two to ten seconds if a member is silent.
-func ProveCurrent(ctx context.Context, f view.Facts) bool { return hinge.Open(f).ProveCurrent(ctx, f) }
-
 // Rewriting returns f with a [view.Facts.PutAll] that skips nothing.
 func Rewriting(f view.Facts) view.Facts { return hinge.Open(f).Rewriting(f) }

@@ -14,8 +14,7 @@
 //   - tracker.go: what other packages may call;
 //   - coverage.go: what each member has;
 //   - inquiry.go: the query, and the answer to those of others;
-//   - waits.go: when a [Wait] ends;
-//   - barrier.go: the reverse wait, for the writes of all others.
+//   - waits.go: when a [Wait] ends.
 //
 // Package writes sends the broadcasts, and package copies waits for disks. core/testdata/26-confirmed-write.txt
 // shows the packets.

@@ -152,7 +152,7 @@ func (q *inquiry) onQuestion(now member.Time, e *effect.Event) {
 	if e.ID == q.id || !ok {
 		return
 	}
-	if v.Want { // a [Barrier], which fails if the answer has no room
+	if v.Want { // Release 0.7 asks for the latest writes before an import. Without an answer it waits, and then writes all values.
 		_ = q.broadcasts.Answer(now, e.ID, e.Epoch, e.Seq, q.facts.AppendOwn(nil, q.coverage.lastWrite()))
 		return
 	}
@@ -165,7 +165,7 @@ func (q *inquiry) onQuestion(now member.Time, e *effect.Event) {
 	q.answer(now)
 }
 
-// vectorOf decodes the payload of a query or an answer.
+// vectorOf decodes the payload of a query.
 func vectorOf(payload []byte) (v wire.Vector, ok bool) {
 	t, body, _, err := wire.Next(payload)
 	ok = err == nil && t == wire.TypeVector && v.Decode(body) == nil

@@ -11,7 +11,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
-	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -34,11 +33,7 @@ func Restore(ctx context.Context, node records.Node, b *api.Backup, o Options, n
 		return p.Apply(ctx, f, now)
 	}
 	facts := node.Facts("")
-	maySkip := o.DryRun || door.ProveCurrent(ctx, facts)
 	plan := NewPlan(facts.Snapshot(), b.Entries, now(), func(string) bool { return o.KeepOthers }, o.Step)
-	if !maySkip { // members may have written other values meanwhile
-		plan.adds = append(plan.adds, plan.equal...)
-	}
 	report := plan.Report
 	report.Time = b.Time
 	if err := apply(plan, facts); err != nil {

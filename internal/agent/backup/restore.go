@@ -25,7 +25,6 @@ const (
 type Plan struct {
 	Report  api.RestoreReport
 	adds    []*api.BackupEntry
-	equal   []*api.BackupEntry // the plain values that the node has already
 	deletes []view.Entry
 	step    func()
 }
@@ -55,6 +54,7 @@ func NewPlan(s view.FactSnapshot, entries []api.BackupEntry, now time.Time, stay
 			keys[e.Key] = keyState{present: true}
 		}
 	}
+	var equal []*api.BackupEntry // the plain values that the node already has
 	matched, filled := make([]bool, len(present)), make(map[slot]bool)
 	for i := range entries {
 		step()
@@ -73,13 +73,15 @@ func NewPlan(s view.FactSnapshot, entries []api.BackupEntry, now time.Time, stay
 		if same := unmatched[c]; len(same) > 0 && present[same[0]].Expires.Sub(e.Expires).Abs() < expiryDrift {
 			matched[same[0]], unmatched[c] = true, same[1:]
 			if e.Type == "value" {
-				p.equal = append(p.equal, e)
+				equal = append(equal, e)
 			}
 		} else {
 			p.adds, state.differs = append(p.adds, e), true
 		}
 		keys[c.key] = state
 	}
+	// Equal values are written too, so that they win over an earlier write or deletion that has not arrived yet.
+	p.adds = append(p.adds, equal...)
 	for i, e := range present {
 		step()
 		state := keys[e.Key]

@@ -199,21 +199,6 @@ func (r replica) Confirm(ctx context.Context) ([]view.Member, error) {
 	}
 }
 
-// Barrier waits until a [core.Barrier] has ended.
-func (r replica) Barrier(ctx context.Context) bool {
-	ended := make(chan bool, 1)
-	if r.Do(ctx, func(l *Loop) { l.Step(&core.Barrier{Then: func(passed bool) { ended <- passed }}) }) != nil {
-		return false
-	}
-	select {
-	case passed := <-ended:
-		return passed && r.Write(ctx, func(view.Machine, func(core.Input)) {}) == nil // which publishes what has arrived
-	case <-ctx.Done():
-	case <-r.done:
-	}
-	return false
-}
-
 // publishedFreshness lets readers tell the age of the data without asking the loop, which may hang.
 // The time of the last evidence changes every second. It is kept apart, so that an idle node
 // allocates nothing.
