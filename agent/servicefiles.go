@@ -81,12 +81,18 @@ func (f *serviceFiles) update(restore bool) error {
 		read[path] = f.readFile(path)
 		files = append(files, read[path].File)
 	}
+	isReload := restore && f.read != nil // neither a poll nor the start
 	f.read, f.stamp = read, stamp
 	if restore {
 		f.applied = nil
 	}
 	var result servicedir.Result
-	services.Enter(f.own, func(m *services.Machine) { result = servicedir.Apply(m, files, f.applied, f.strict) })
+	services.Enter(f.own, func(m *services.Machine) {
+		result = servicedir.Apply(m, files, f.applied, f.strict)
+		if isReload {
+			servicedir.EndMaintenance(m, files)
+		}
+	})
 	f.applied, f.awaited = result.Applied, result.Awaited
 	if f.dir != "" {
 		f.report(&result)

@@ -1,6 +1,7 @@
 package servicedir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -41,6 +42,25 @@ func Apply(m *services.Machine, files []File, applied Applied, strict bool) Resu
 		r.refuse(path, fmt.Errorf("%s: %w", path, refused[id]))
 	}
 	return r
+}
+
+// EndMaintenance ends the maintenance modes of the services that are gone from the files. It follows [Apply] in an explicit
+// reload, which says that the files are complete. A file that cannot be read may define any service, so all modes then stay.
+func EndMaintenance(m *services.Machine, files []File) {
+	defined := make(map[string]bool)
+	for _, f := range files {
+		if f.Says == nil {
+			return
+		}
+		for i := range f.Says.Services {
+			s := &f.Says.Services[i].Service
+			defined[cmp.Or(s.ID, s.Name)] = true
+		}
+		for _, u := range f.Says.Unfit {
+			defined[u.ID] = true
+		}
+	}
+	m.EndParked(func(id string) bool { return defined[id] })
 }
 
 // Err returns all mistakes, each on a line; nil if there are none.

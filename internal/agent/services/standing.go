@@ -86,6 +86,15 @@ func (o *own) endParked(id string) bool {
 	return true
 }
 
+// EndParked ends the maintenance modes of all services that no file defines.
+func (o *own) EndParked(defined func(id string) bool) {
+	for _, id := range sortedKeys(o.registry.standing) {
+		if !defined(id) {
+			o.endParked(id)
+		}
+	}
+}
+
 // resumeMaintenance gives a service that has just been registered the maintenance mode that waits for it.
 // The mode waits for a file. An application that registers the ID itself has taken the place of the file, and ends the wait.
 // One with another service name does not, since its token may have no right to that mode.
