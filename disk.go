@@ -49,6 +49,7 @@ func (n *Node) Sync(ctx context.Context) error {
 type disk struct {
 	dir      *datadir.Dir
 	retired  datadir.Retired
+	former   datadir.State // the peers that may have to be saved although the member table lacks them; only for collect
 	watching sync.WaitGroup
 	saving   sync.Mutex                    // held while caughtUp is replaced and saved
 	caughtUp atomic.Pointer[catchup.Saved] // what the state on the disk may say
@@ -77,7 +78,7 @@ func openDisk(dir *datadir.Dir, cfg *Config, log *slog.Logger) (_ *disk, err err
 		cfg.Peers, cfg.PeerNames = slices.Concat(cfg.Peers, dir.Kept.Seeds()), slices.Concat(cfg.PeerNames, dir.Kept.Names())
 	}
 	cfg.Facts = dir.TakeFacts(cfg.Facts)
-	return &disk{dir: dir}, nil
+	return &disk{dir: dir, former: datadir.State{Peers: slices.Clone(dir.Kept.Peers)}}, nil
 }
 
 // start begins to save the node. It must be called before the node's facts can change.
@@ -265,7 +266,8 @@ func (d *disk) collect(n *Node) datadir.State {
 			})
 		}
 	}
-	s.Peers = d.retired.Apply(d.dir.Kept).Remember(s.Peers, fresh.Unmet, time.Now())
+	d.former.Update(s.Peers)
+	s.Peers = d.retired.Apply(d.former).Remember(s.Peers, fresh.Unmet, time.Now())
 	d.peers.Store(int64(min(len(s.Peers), datadir.PeersMax)))
 	if n.Err() != nil { // a failed node returns no metadata, so s is incomplete
 		return datadir.State{}

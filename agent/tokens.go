@@ -8,6 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/audit"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 )
 
 // ACL says what an agent does with policies and tokens.
@@ -67,7 +68,7 @@ func (a *Agent) startTokens(management string) error {
 	}
 	a.tokens = tokens.New(tokens.Config{
 		Node: a.node, Mode: string(a.cfg.ACL), Loaded: a.nodeLoading, Save: surface{a}.SaveFacts, Logger: a.cfg.Logger,
-		Datacenter: a.cfg.Datacenter, SecretsKey: key,
+		Datacenter: a.cfg.Datacenter, SecretsKey: key, TrustsDisk: a.trustsStoredTokens,
 	})
 	a.tokens.SetManagement(management)
 	a.running.Go(func() { a.tokens.Run(a.ctx) })
@@ -107,4 +108,11 @@ func (a *Agent) nodeLoading() (err error) {
 		break
 	}
 	return err
+}
+
+// trustsStoredTokens reports whether an agent that is not loaded may use the tokens on its disk. That holds only for the last agent
+// of a cluster, while its seed names do not exist and it has met no member: it knows of nobody who could have revoked a token.
+func (a *Agent) trustsStoredTokens(unloaded error) bool {
+	wasLast := a.disk.opened != nil && a.disk.opened.ResumesAlone
+	return wasLast && errors.Is(unloaded, door.ErrNoName) && len(a.node.Members()) == 1
 }

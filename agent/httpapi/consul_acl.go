@@ -76,7 +76,7 @@ func (h *consulACL) read(w http.ResponseWriter, r *http.Request, look func(*acl.
 		}
 	}
 	index, _ := h.cfg.Tokens.Changed()
-	answer, err := tokens.Read(h.cfg.Tokens, look)
+	answer, err := tokens.ReadStored(h.cfg.Tokens, look)
 	if err != nil {
 		return err
 	}

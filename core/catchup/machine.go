@@ -107,13 +107,16 @@ func (c *company) note(now member.Time, count int) {
 type Past struct {
 	Saved              Saved
 	HasPeers, HasFacts bool
+	// WasLast is set if the node had peers and saw all of them leave.
+	WasLast bool
 }
 
 // New returns the machine of a node that has started at a time. A node without peers and facts has nothing of any
-// cluster, and so is new although it has run before.
+// cluster, and so is new although it has run before, unless it is all that remains of its cluster.
 func New(begun member.Time, id member.NodeID, past Past) *Machine {
 	saved := past.Saved.resolved(past.HasFacts)
-	if saved.State == Loaded && !past.HasPeers && !past.HasFacts && !saved.Bootstrapped {
+	hasCluster := past.HasPeers || past.HasFacts || past.WasLast || saved.Bootstrapped
+	if saved.State == Loaded && !hasCluster {
 		saved = Saved{}
 	}
 	return &Machine{id: id, hadPeers: past.HasPeers, phase: searching, saved: saved, entered: begun, asked: begun, pace: askMin}

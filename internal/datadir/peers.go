@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -66,6 +67,31 @@ func (s *State) Names() []string {
 		return dead
 	}
 	return live
+}
+
+// WasLast reports whether the node was the last member of its cluster: it had synced, and all of its peers had left.
+// A lapsed peer does not count as having left, since it may be running behind a partition.
+func (s *State) WasLast() bool {
+	hadSynced := s.CatchUp != nil && s.CatchUp.State == catchup.Loaded
+	mayRun := func(p Peer) bool { return p.State != member.Left || p.Lapsed }
+	return hadSynced && len(s.Peers) > 0 && !slices.ContainsFunc(s.Peers, mayRun)
+}
+
+// Update brings the peers up to date with met, the other members that the node knows now. If no member is live, it also adds
+// those that have left. The member table forgets them after a day, but [State.WasLast] has to hold for as long as the node is alone.
+func (s *State) Update(met []Peer) {
+	places := make(map[member.NodeID]int, len(s.Peers))
+	for i, p := range s.Peers {
+		places[p.ID] = i
+	}
+	isAlone := !slices.ContainsFunc(met, func(p Peer) bool { return !p.State.Gone() })
+	for _, p := range met {
+		if i, known := places[p.ID]; known {
+			s.Peers[i] = p
+		} else if isAlone && p.State == member.Left && len(s.Peers) < PeersMax {
+			s.Peers = append(s.Peers, p)
+		}
+	}
 }
 
 // Remember returns the peers to be saved, the best contacts first. met are the other members that the

@@ -48,6 +48,8 @@ type Options struct {
 	// seeds, and waits for a ready one.
 	HasPeers     bool
 	UnnamedPeers bool
+	// WasLast is [catchup.Past.WasLast].
+	WasLast bool
 	// Saves is set if the driver answers [catchup.Status.AwaitsDisk] with [Loader.OnFoundingSaved].
 	Saves bool
 }
@@ -113,7 +115,9 @@ func New(cfg Config) *Loader {
 
 // Begin makes the node look for its cluster's data.
 func (l *Loader) Begin(now member.Time, o Options) {
-	l.machine = catchup.New(now, l.id, catchup.Past{Saved: o.Saved, HasPeers: o.HasPeers || l.search.HasFormer(), HasFacts: l.factsHash() != 0})
+	l.machine = catchup.New(now, l.id, catchup.Past{
+		Saved: o.Saved, HasPeers: o.HasPeers || l.search.HasFormer(), HasFacts: l.factsHash() != 0, WasLast: o.WasLast,
+	})
 	l.unnamedPeers, l.saves = o.UnnamedPeers, o.Saves
 	l.nextLook.Set(now)
 	l.allowed = now.Add(-lookBurst * lookEvery)

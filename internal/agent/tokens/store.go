@@ -33,13 +33,15 @@ const (
 // ErrLoading is returned until the agent has the records of its cluster.
 var ErrLoading = errors.New("policies and tokens are not loaded yet")
 
-// Config configures a store. All fields but Datacenter and SecretsKey are required.
+// Config configures a store. All fields but TrustsDisk, Datacenter and SecretsKey are required.
 type Config struct {
 	Node *hearsay.Node
 	Mode string // Log or Enforce
 	// Loaded returns nil while the node has the shared facts of its cluster, and else why not. It is
 	// called for each request.
 	Loaded func() error
+	// TrustsDisk reports whether the stored records are valid although Loaded has returned an error. If it is nil, they never are.
+	TrustsDisk func(unloaded error) bool
 	// Save waits until the shared facts are on disk.
 	Save   func(context.Context) error
 	Logger *slog.Logger
@@ -200,6 +202,11 @@ func (s *Store) Ready() error {
 	return nil
 }
 
+// mayUse reports whether requests may use the records that are here, given the result of [Store.Ready].
+func (s *Store) mayUse(loading error) bool {
+	return loading == nil || (s.cfg.TrustsDisk != nil && s.cfg.TrustsDisk(loading))
+}
+
 // Resolve returns the rights of a secret, or those of the default token if it is empty. The
 // management token works from the start. Errors: [acl.ErrNotFound], [ErrLoading].
 func (s *Store) Resolve(secret string) (acl.Grant, error) {
@@ -208,6 +215,7 @@ func (s *Store) Resolve(secret string) (acl.Grant, error) {
 		hash = acl.HashOf(secret)
 	}
 	loading := s.Ready()
+	usable := s.mayUse(loading)
 	zone := cmp.Or(s.cfg.Datacenter, s.cfg.Node.Self().Zone, "dc1") // as Consul's interface names it
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -217,10 +225,14 @@ func (s *Store) Resolve(secret string) (acl.Grant, error) {
 	switch {
 	case s.management != nil && subtle.ConstantTimeCompare(s.management[:], hash[:]) == 1:
 		return acl.Grant{Rights: acl.Everything(), Accessor: acl.ManagementToken}, nil
-	case loading != nil:
+	case !usable:
 		return acl.Grant{}, loading
 	}
-	return s.directory.Resolve(hash, zone, s.Now())
+	grant, err := s.directory.Resolve(hash, zone, s.Now())
+	if err != nil {
+		return grant, cmp.Or(loading, err) // only a loaded agent knows that a token does not exist
+	}
+	return grant, nil
 }
 
 // Read returns what a function finds in the directory, which it must not keep. Errors: those of the function,
@@ -241,6 +253,14 @@ func (s *Store) View(look func(*acl.Directory) error) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return look(s.directory)
+}
+
+// ReadStored is [Read] for a request that changes nothing. While [Config.TrustsDisk] holds, it works like [ReadKnown].
+func ReadStored[T any](s *Store, look func(*acl.Directory) (T, error)) (found T, err error) {
+	if loading := s.Ready(); !s.mayUse(loading) {
+		return found, loading
+	}
+	return ReadKnown(s, look)
 }
 
 // ReadKnown is [Read] for a write, which an agent also takes while it is not loaded. The function then sees the records

@@ -138,6 +138,7 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 	}
 	machine.Step(0, &core.CatchUp{
 		Saved: saved, Saves: cfg.Save != nil, HasPeers: len(cfg.Peers) > 0, UnnamedPeers: len(cfg.Peers) > 0 && len(cfg.PeerNames)+len(cfg.Seeds) == 0,
+		WasLast: cfg.WasLast,
 	})
 	id, wall := cfg.Identity.ID(), d.base.Round(0)
 	l = &Loop{
@@ -228,6 +229,7 @@ type Config struct {
 	Seeds, Peers   []string
 	PeerNames      []string
 	CatchUp        *catchup.Saved    // from the data directory; nil if that has none
+	WasLast        bool              // see [catchup.Past]
 	Port           uint16            // of seeds that are given without one
 	Meta           map[string][]byte // with the zone among its keys
 	GuardShare     int
