@@ -70,6 +70,7 @@ func (l *Lab) ShareLink(nodes []int, link Link) {
 type limited struct {
 	up, down   direction
 	handshakes bool // take bandwidth
+	isUplink   bool // it connects a site to the others, so packets within the site do not pass it
 }
 
 // direction is one direction of a link. Packets go first, and streams share what they leave.
@@ -110,6 +111,9 @@ func (net *network) overflows(now member.Time, from int) bool {
 
 // directions returns the uplink of one node and the downlink of another; nil for one without a limit.
 func (net *network) directions(from, to int) (both [2]*direction) {
+	if l := net.limited[from]; l != nil && l.isUplink && l == net.limited[to] {
+		return both
+	}
 	if l := net.limited[from]; l != nil {
 		both[0] = &l.up
 	}
