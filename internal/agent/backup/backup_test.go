@@ -438,17 +438,17 @@ func TestARestoreReplacesWhatACutOffMemberHasWritten(t *testing.T) {
 	}
 }
 
-func TestARestoreWaitsForAMissedWriteAndRepeatsNothingElse(t *testing.T) {
+func TestARestoreWinsOverAWriteThatIsStillOnItsWay(t *testing.T) {
 	c := cluster{sim.New(t, sim.Options{Nodes: 3, Seed: 1}), t}
-	text := c.fill()
+	text, want := c.fill(), c.state()
 	c.Advance(10 * time.Second)
 	c.Cut([]int{2}, []int{0, 1})
 	c.must(c.facts(2).Put(t.Context(), "empty", "written meanwhile"))
 	c.Advance(100 * time.Millisecond)
 	c.Heal()
-	before := view.LastWrite(t.Context(), c.facts(0))
-	r := c.restore(text, false)
-	if writes := view.LastWrite(t.Context(), c.facts(0)).Seq - before.Seq; r.Changed != 1 || writes != 1 {
-		t.Errorf("%d writes: %+v", writes, r)
+	c.restore(text, false)
+	c.Advance(time.Minute)
+	if got := c.state(); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
