@@ -103,6 +103,8 @@ const shutdownWait = 5500 * time.Millisecond
 
 // Shutdown is the way to stop a node: it leaves the cluster and closes the node. It leaves even if
 // ctx has ended, and takes six seconds at most. Errors are those of [Node.Leave] and [Node.Close].
+// [ErrUndelivered] means that the last writes or broadcasts may be lost. To give them more time, first call
+// [Node.Leave] with a later deadline.
 func (n *Node) Shutdown(ctx context.Context) error {
 	driverOf(n).StopBy(time.Now().Add(shutdownWait))
 	_, err := n.Leave(context.WithoutCancel(ctx))

@@ -129,6 +129,9 @@ func (d *disk) followMembers(events iter.Seq[Event], self member.NodeID) {
 // saveFacts returns when the present shared facts are on the disk, or that has failed or hangs.
 func (d *disk) saveFacts(ctx context.Context) error { return d.dir.Watch.Await(ctx, d.dir.Facts.Flush) }
 
+// works reports whether the last save of the shared facts has succeeded, and the disk does not hang.
+func (d *disk) works() bool { return d.dir.Facts.Problem() == "" && d.dir.Watch.Err() == nil }
+
 // The disk must never have a part of a cluster's facts while its state says that it has none, or all. Facts and state
 // are separate logs, so the state says "syncing" before facts of that sync are written, and "loaded" after them.
 

@@ -30,6 +30,10 @@ var (
 	ErrConsensus = view.ErrConsensus
 )
 
+// ErrUndelivered is returned by [Node.Leave] and [Node.Shutdown] if the node has left although no other member had
+// acknowledged one of its writes or broadcasts. That data may be lost. Compare with [errors.Is].
+var ErrUndelivered = driver.ErrUndelivered
+
 // Errors of a join. A join may also fail with a dial error, or with a [seal.Reason] from the
 // handshake. The reasons wrong_cluster and unknown_key mean that the two nodes have different
 // rings.

@@ -24,11 +24,15 @@ type LeaveReport struct {
 // left, Leave waits for one second at most, so that a whole cluster can be stopped at once. A
 // second call waits for the confirmations that are missing.
 //
-// Other members reject shared facts from a member that has left. So Leave first waits until all
-// live members have the last writes of this node: for a second, or up to 2.5 s for a backlog, and for no more than
-// half of the time that the context leaves. It logs a warning if no member has confirmed them by then.
-// Before that it waits in the same way, for up to 2.5 s, until
-// others have taken over its broadcasts.
+// Other members reject shared facts from a member that has left, so Leave delivers the node's data first. It
+// waits up to 2.5 s until the members have taken over its broadcasts, and then a second (up to 2.5 s for a backlog)
+// until all live members have its writes. Each wait takes at most half of the remaining time.
+//
+// If the node then still holds the only copy of a write or a broadcast, and a live member could take it, Leave keeps
+// waiting until the deadline of ctx, less up to a second for the goodbye. Without a deadline, Leave takes five seconds
+// at most. New writes and broadcasts fail with [ErrLeft] during this wait. If the time runs out, or the node is cut off
+// from its cluster, the node leaves all the same and the error is [ErrUndelivered]. That does not apply to writes that
+// stay in [Config.DataDir], to a single node, or when all other members have left too.
 func (n *Node) Leave(ctx context.Context) (LeaveReport, error) {
 	asked, acked, err := driverOf(n).Leave(ctx)
 	return LeaveReport{Asked: asked, Acked: acked}, wrap("leave", err)

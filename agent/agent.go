@@ -476,7 +476,7 @@ func (a *Agent) sayGoodbye() {
 	defer cancel()
 	report, err := a.node.Leave(ctx)
 	level := slog.LevelInfo
-	if err != nil && report.Acked == 0 {
+	if errors.Is(err, hearsay.ErrUndelivered) || (err != nil && report.Acked == 0) {
 		level = slog.LevelWarn
 	}
 	attrs := []any{"asked", report.Asked, "acked", report.Acked}

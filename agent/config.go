@@ -236,8 +236,8 @@ type Config struct {
 	// [hearsay.Timing].
 	ForgetDeadAfter time.Duration
 
-	// LeaveTimeout bounds the goodbye at the end of Run. Default 5 s. A longer time changes little:
-	// members that have not confirmed by then are gone.
+	// LeaveTimeout bounds the goodbye at the end of Run. Default 5 s. The agent uses a longer time only
+	// while it holds the only copy of a write or a message; see [hearsay.Node.Leave].
 	LeaveTimeout time.Duration
 	// ListLeft is for how long lists show members that have left, and dead ones whose name another
 	// member has taken over. Default 24 h; a longer time has no effect, since members forget them

@@ -3,6 +3,7 @@ package apitest
 import (
 	"bytes"
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"slices"
@@ -77,8 +78,8 @@ func TestShutdownTakesSixSecondsAtMostOnASlowLink(t *testing.T) {
 			t.Fatal(err)
 		}
 		began := time.Now()
-		if err := sender.Shutdown(t.Context()); err != nil {
-			t.Error(err)
+		if err := sender.Shutdown(t.Context()); !errors.Is(err, ErrUndelivered) {
+			t.Errorf("Shutdown = %v, although the message needs 30 s", err)
 		}
 		if took := time.Since(began); took < 5*time.Second || took > 6*time.Second {
 			t.Errorf("Shutdown took %v, want it to wait for the stream, and to end within 6 s", took)

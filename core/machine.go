@@ -226,6 +226,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.clocks.Set(now, in.Wall)
 	case PrepareLeave:
 		m.control.OnLeave(now)
+		m.messages.AskForDigests(now)
 		m.messages.Flush(now)
 	case *Leave:
 		m.control.OnLeave(now)

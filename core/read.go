@@ -88,6 +88,9 @@ func (m *Machine) BroadcastsUnderWay(now Time) bool {
 	return m.messages.Stats().InFlight > 0 || m.messages.Fetching(now)
 }
 
+// BroadcastUnlisted is [broadcast.Machine.Unlisted] for messages.
+func (m *Machine) BroadcastUnlisted(seq uint64) bool { return m.messages.Unlisted(seq) }
+
 // HeardBefore returns which messages of other members have arrived, as [Config.Heard] needs it when
 // this node restarts.
 func (m *Machine) HeardBefore(unread broadcast.Unread) []byte {
@@ -341,6 +344,9 @@ func (m *Machine) Coming(now Time) (from member.NodeID, writes uint64) { return 
 // Spreading returns how many writes of this node are on their way. Unlike [Machine.Lag], it does
 // not count older writes that a member lacks because it has just joined or returned.
 func (m *Machine) Spreading() int { return m.confirm.Spreading() }
+
+// SharedOnlyHere reports whether a write of this node in its present epoch may be on no other member.
+func (m *Machine) SharedOnlyHere() bool { return m.confirm.HoldsOnlyCopy() }
 
 // SharedBacklogged reports whether writes of this node wait for room in the network.
 func (m *Machine) SharedBacklogged() bool { return m.writes.Backlogged() }

@@ -105,8 +105,9 @@ func (h *heard) listed(now member.Time, e *wire.HeardEntry) *origin {
 // listedOwn remembers the last number of an earlier epoch of this node, from an entry of a digest.
 // This node may be the only one left to tell others of it.
 func (h *heard) listedOwn(now member.Time, e *wire.HeardEntry) {
-	if e.Epoch == h.cfg.Epoch && topOf(e) > h.seq {
-		h.rollback.proven = true
+	if e.Epoch == h.cfg.Epoch {
+		h.rollback.proven = h.rollback.proven || topOf(e) > h.seq
+		h.rollback.listed = max(h.rollback.listed, e.Base)
 	}
 	l := life{e.Epoch, e.Origin}
 	if e.Epoch >= h.cfg.Epoch || h.pasts[l] != nil || h.ended.covers(e) {

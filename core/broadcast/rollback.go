@@ -20,6 +20,7 @@ type rollback struct {
 	proven  bool
 	fresh   uint64       // the last broadcast of this node that was new to some member
 	suspect uint64       // the first one that a member has refused, or that none has acknowledged; 0: there is none
+	listed  uint64       // the digest of some member has listed all broadcasts of this node up to this number
 	rest    effect.Timer // after a question
 }
 
@@ -69,10 +70,33 @@ func (tr *tree) onOwnAck(now member.Time, l *link, p *piece, kind wire.AckKind) 
 		r.proven = true
 		r.doubt(b.seq)
 	case b.seq > r.fresh && !r.rest.Running(now):
-		r.rest.Start(now, rollbackRest)
-		unused := wire.AppendRun(nil, 0, wire.Run{After: wire.SeqMax - 1, To: wire.SeqMax}) // so the answer is only a digest
-		tr.links.tell(l, &wire.Pull{Origin: tr.cfg.ID, Epoch: tr.cfg.Epoch, Runs: wire.NewRuns(unused, 0)})
+		tr.askForDigest(now, l)
 	}
+}
+
+// askForDigest asks a peer which broadcasts of this node it has heard.
+func (tr *tree) askForDigest(now member.Time, l *link) {
+	tr.rollback.rest.Start(now, rollbackRest)
+	unused := wire.AppendRun(nil, 0, wire.Run{After: wire.SeqMax - 1, To: wire.SeqMax}) // so the answer is only a digest
+	tr.links.tell(l, &wire.Pull{Origin: tr.cfg.ID, Epoch: tr.cfg.Epoch, Runs: wire.NewRuns(unused, 0)})
+}
+
+// AskForDigests asks a few members which broadcasts of this node they have heard, at most once a second.
+func (m *Machine) AskForDigests(now member.Time) {
+	if m.rollback.rest.Running(now) {
+		return
+	}
+	m.now = now
+	for i := range m.randomPeers(heardFanout) {
+		m.tree.askForDigest(now, m.links.linkTo(m.picked[i]))
+	}
+}
+
+// Unlisted reports whether this node still keeps a broadcast of its own that no member has listed in a digest. A receipt
+// does not count members that get the broadcast by repair, so only digests show that such a member has it.
+func (m *Machine) Unlisted(seq uint64) bool {
+	o := m.heard.index[m.cfg.ID]
+	return o != nil && seq > max(m.rollback.listed, o.floor)
 }
 
 // isRecent reports whether a broadcast cannot have expired at any member, also if clocks run at different rates.

@@ -165,7 +165,7 @@ func TestANodeThatHasLeftRestsAndKeepsItsAddress(t *testing.T) {
 		}
 		defer d.cancel()
 		l := d.loop
-		l.leave()
+		l.leave(false, nil)
 		l.place.rule.Resolver = resolvesTo{addr: addrOf(2)}
 		for range 3 * l.place.rule.Interval() / time.Second {
 			time.Sleep(time.Second)

@@ -17,6 +17,7 @@ type leaving struct {
 	// together is set when most others have just left as well, so that the members that are
 	// asked may be gone.
 	together bool
+	loss     error         // wraps [ErrUndelivered] if the node has left with the only copy of some data
 	first    chan struct{} // closed after the first confirmation, or if no member is asked
 	all      chan struct{} // closed when all have confirmed, or if no member is asked
 }
@@ -27,22 +28,40 @@ const (
 	// leaveGrace is how long Leave waits for the other confirmations after the first, since a
 	// member that was asked may have crashed just now.
 	leaveGrace = time.Second
+	// leavePoll is how often Leave checks whether members have taken over the data of this node.
+	leavePoll = 10 * time.Millisecond
 )
 
 // Leave says goodbye, unless the node has done so, and waits for confirmations. It returns how many
 // members were told directly, and how many of them have confirmed.
+//
+// Before the goodbye it waits briefly until all members have the last messages and writes, and then for as long as
+// the deadline allows until at least one member has them.
 func (d *Driver) Leave(ctx context.Context) (asked, acked int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, leaveWait)
+	began := d.Now()
+	brief, cancel := context.WithTimeout(ctx, leaveWait)
 	defer cancel()
-	d.spreadMessages(ctx)
-	d.spreadWrites(ctx)
-	var goodbye *leaving
-	if err := d.Do(ctx, func(l *Loop) { goodbye = l.leave() }); err != nil {
+	if _, isSet := ctx.Deadline(); !isSet {
+		ctx = brief
+	}
+	deadline, _ := ctx.Deadline()
+	goodbyeAt := deadline.Add(-min(leaveGrace, time.Until(deadline)/4))
+
+	if err := d.Do(ctx, (*Loop).trackSenders); err != nil {
 		return 0, 0, err
 	}
+	d.spreadMessages(brief)
+	d.spreadWrites(brief)
+	remaining := max(leaveWait-d.Now().Sub(began), leaveGrace)
+	goodbye, err := d.drain(ctx, began, goodbyeAt)
+	if err != nil {
+		return 0, 0, err
+	}
+	ctx, stop := context.WithTimeout(ctx, remaining)
+	defer stop()
 	err = goodbye.wait(ctx, d.done)
 	d.Read(func(*Loop) { asked, acked = goodbye.asked, goodbye.acked })
-	return asked, acked, err
+	return asked, acked, errors.Join(goodbye.loss, err)
 }
 
 // spreadMessages waits until other members have taken over the broadcasts of this node, for half of the time that is left.
@@ -58,8 +77,7 @@ func (d *Driver) spreadMessages(ctx context.Context) {
 		}
 	}
 	for d.Do(ctx, look) == nil && open {
-		if !sleep.For(ctx, 10*time.Millisecond) {
-			d.Read(func(l *Loop) { l.log.Warn("leaving while messages are under way") })
+		if !sleep.For(ctx, leavePoll) {
 			return
 		}
 	}
@@ -76,22 +94,14 @@ func (d *Driver) spreadWrites(ctx context.Context) {
 	}
 	err := d.awaitSpread(ctx, min(leaveGrace, patience))
 	if err != nil && backlogged && d.holdsOnlyCopy(ctx) { // this makes up for the time that the window has cost
-		err = d.awaitSpread(ctx, patience-leaveGrace)
-	}
-	if err != nil && d.holdsOnlyCopy(ctx) {
-		d.Read(func(l *Loop) { l.log.Warn("leaving while no other member has confirmed the last KV writes") })
+		_ = d.awaitSpread(ctx, patience-leaveGrace) // drain deals with what remains
 	}
 }
 
-// holdsOnlyCopy reports whether no other member is known to have the last write of this node.
+// holdsOnlyCopy reports whether a write of this node may be on no other member.
 func (d *Driver) holdsOnlyCopy(ctx context.Context) bool {
-	var copies int
-	err := d.Do(ctx, func(l *Loop) {
-		last := l.Machine.SharedDot()
-		last.Seq--
-		copies = l.Machine.Covered(last)
-	})
-	return err == nil && copies == 1
+	var only bool
+	return d.Do(ctx, func(l *Loop) { only = l.Machine.SharedOnlyHere() }) == nil && only
 }
 
 // wait waits for the first confirmation as long as the context lasts, and then a little for the
@@ -130,12 +140,9 @@ func (g *leaving) onAcked(count int) {
 	}
 }
 
-// leave begins the goodbye, or returns the one that is under way.
-func (l *Loop) leave() *leaving {
-	if l.leaving != nil {
-		return l.leaving
-	}
-	g := &leaving{together: l.isStopping(), first: make(chan struct{}), all: make(chan struct{})}
+// leave begins the goodbye.
+func (l *Loop) leave(together bool, loss error) *leaving {
+	g := &leaving{together: together, loss: loss, first: make(chan struct{}), all: make(chan struct{})}
 	l.leaving = g
 	l.driver.endLoading(view.ErrLeft)
 	in := core.Leave{}
@@ -150,21 +157,6 @@ func (l *Loop) leave() *leaving {
 	l.outgoing.Leave()
 	l.members.Publish()
 	return g
-}
-
-// isStopping reports whether more members have left within the last seconds than are still live.
-func (l *Loop) isStopping() bool {
-	left, live, now := 0, 0, l.Now()
-	for i := range l.Machine.Len() {
-		switch v := l.Machine.Member(i); {
-		case i == 0:
-		case v.Claim.State == member.Left && now.Sub(v.Since) < leaveWait:
-			left++
-		case !v.Claim.State.Gone():
-			live++
-		}
-	}
-	return left > live
 }
 
 // ErrNotDead is returned for a member that cannot be retired, since it is alive or has left.

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -50,15 +51,28 @@ func TestLeaveSendsTheBacklogOfWrites(t *testing.T) {
 func TestLeaveWarnsOfWritesThatNobodyHas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b, log := startTwo(t)
-		b.post(func(*Loop) { time.Sleep(3 * time.Second) })
+		b.post(func(*Loop) { time.Sleep(leaveWait - leaveGrace/2) })
 		synctest.Wait()
 		writeBurst(a, 30)
-		if _, _, err := a.Leave(t.Context()); err != nil {
-			t.Fatal(err)
+		if _, _, err := a.Leave(t.Context()); !errors.Is(err, ErrUndelivered) {
+			t.Errorf("Leave = %v, want ErrUndelivered", err)
 		}
 		synctest.Wait()
 		if !strings.Contains(log.String(), unsentWarning) {
 			t.Errorf("no warning in:\n%s", log)
+		}
+	})
+}
+
+func TestLeaveDoesNotRelyOnAFailingDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b, _ := startTwo(t)
+		a.Read(func(l *Loop) { l.diskWorks = func() bool { return false } })
+		b.post(func(*Loop) { time.Sleep(leaveWait - leaveGrace/2) })
+		synctest.Wait()
+		writeBurst(a, 1)
+		if _, _, err := a.Leave(t.Context()); !errors.Is(err, ErrUndelivered) {
+			t.Errorf("Leave = %v, want ErrUndelivered", err)
 		}
 	})
 }

@@ -150,6 +150,7 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 			},
 		},
 		driver: d, name: cfg.Name, onProbe: cfg.OnProbe, box: d.Box, save: cfg.Save, timer: time.NewTimer(time.Hour), armed: core.Time(time.Hour),
+		diskWorks: cfg.DiskWorks,
 		misplaced: misplaced.Watch{Machine: machine, Log: d.log},
 		drops:     drops.Watch{Counter: d.Drops, Machine: machine, Transport: d.Transport, Log: d.log},
 		eventLog:  eventlog.Log{Logger: d.log},
@@ -253,6 +254,8 @@ type Config struct {
 
 	// Save returns when the present shared facts are on the disk, or that has failed or hangs. It is nil if there is no disk.
 	Save func(context.Context) error
+	// DiskWorks reports whether the last save has succeeded and no save hangs. It is nil if there is no disk.
+	DiskWorks func() bool
 	// OnProbe is called in the loop with the round-trip time of each probe that was answered
 	// directly. It must not be nil.
 	OnProbe func(rtt time.Duration)

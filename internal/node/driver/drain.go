@@ -1,0 +1,136 @@
+package driver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// ErrUndelivered is returned by a node that has left while it may have held the only copy of a write or a message.
+var ErrUndelivered = errors.New("no other member has acknowledged the data, so it may be lost")
+
+// drain waits while this node holds the only copy of a write or a message and a member could take it, but not beyond
+// goodbyeAt. Then it begins the goodbye, or returns the goodbye that is under way. began is when Leave was called.
+//
+// The node accepts no new data meanwhile, since a steady writer would otherwise always hold the only copy of its last write.
+func (d *Driver) drain(ctx context.Context, began core.Time, goodbyeAt time.Time) (goodbye *leaving, err error) {
+	if err := d.Do(ctx, func(l *Loop) { l.drains++ }); err != nil {
+		return nil, err
+	}
+	defer d.Read(func(l *Loop) { l.drains-- })
+	s := drainer{began: began, goodbyeAt: goodbyeAt}
+	for {
+		if err := d.Do(ctx, func(l *Loop) { goodbye = s.step(l) }); err != nil {
+			return nil, err
+		}
+		if goodbye != nil {
+			return goodbye, nil
+		}
+		if !sleep.For(ctx, min(leavePoll, time.Until(goodbyeAt))) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// acceptsData reports whether the node takes new writes and messages from its application.
+func (p *protocol) acceptsData() bool { return p.leaving == nil && p.drains == 0 }
+
+// drainer is the state of one call of [Driver.drain].
+type drainer struct {
+	began     core.Time
+	goodbyeAt time.Time
+	nextAsk   time.Time // when to ask the members about the writes again
+}
+
+// step returns the goodbye, or nil if the node has to wait.
+func (s *drainer) step(l *Loop) *leaving {
+	if l.leaving != nil {
+		return l.leaving
+	}
+	peers := l.countPeers(s.began)
+	unshared, messages := l.Machine.SharedOnlyHere(), l.underway.holdsOnlyCopy()
+	isOnDisk := l.diskWorks != nil && l.diskWorks()
+	writes := unshared && !isOnDisk
+	if (writes || messages) && peers.canTakeData() && time.Now().Before(s.goodbyeAt) {
+		l.Step(core.PrepareLeave{}) // it asks for digests, which also show that members are still running
+		if writes && !time.Now().Before(s.nextAsk) {
+			s.nextAsk = time.Now().Add(leaveGrace)
+			l.Step(&core.Confirm{Last: true})
+		}
+		return nil
+	}
+	if !peers.outliveNode() { // nobody will miss the data
+		return l.leave(peers.areStopping(), nil)
+	}
+	if unshared {
+		l.log.Warn("leaving while no other member has confirmed the last KV writes")
+	}
+	if messages || l.Machine.BroadcastsUnderWay(l.Now()) {
+		l.log.Warn("leaving while messages are under way")
+	}
+	return l.leave(peers.areStopping(), lossOf(writes, messages))
+}
+
+func lossOf(writes, messages bool) error {
+	switch {
+	case writes && messages:
+		return fmt.Errorf("KV writes and messages: %w", ErrUndelivered)
+	case writes:
+		return fmt.Errorf("KV writes: %w", ErrUndelivered)
+	case messages:
+		return fmt.Errorf("messages: %w", ErrUndelivered)
+	}
+	return nil
+}
+
+// stopSilence is how long a member of a stopping cluster may be silent before it is assumed to have stopped.
+// A node that waits asks its members every second.
+const stopSilence = 2 * time.Second
+
+// trackSenders begins to record when each peer was last heard.
+func (l *Loop) trackSenders() {
+	if l.heard == nil {
+		l.heard = make(map[member.NodeID]core.Time)
+	}
+}
+
+// peerCount counts the other members of a node that is about to leave.
+type peerCount struct {
+	live        int
+	responsive  int // live members that have not been silent for stopSilence
+	left        int // within the last seconds before Leave was called, or since then
+	unreachable int // dead members that may be running behind a partition, or that have died since Leave was called
+}
+
+func (l *Loop) countPeers(began core.Time) (c peerCount) {
+	now := l.Now()
+	for i := 1; i < l.Machine.Len(); i++ {
+		switch v := l.Machine.Member(i); {
+		case !v.Claim.State.Gone():
+			c.live++
+			if now.Sub(max(began, l.heard[v.ID])) < stopSilence {
+				c.responsive++
+			}
+		case v.Claim.State == member.Left && began.Sub(v.Since) < leaveWait:
+			c.left++
+		case v.Claim.State == member.Dead && (v.Standing == member.Silent || v.Since >= began):
+			c.unreachable++
+		}
+	}
+	return c
+}
+
+// areStopping reports whether the whole cluster seems to be stopping: more members have just left than are still live.
+func (c peerCount) areStopping() bool { return c.left > c.live }
+
+// canTakeData reports whether some member is worth waiting for. While a cluster is stopping, a silent member has most
+// likely left as well, and this node has missed its goodbye.
+func (c peerCount) canTakeData() bool { return c.responsive > 0 || (c.live > 0 && !c.areStopping()) }
+
+// outliveNode reports whether a cluster may go on after this node has left.
+func (c peerCount) outliveNode() bool { return c.canTakeData() || c.unreachable > c.left }
