@@ -71,6 +71,24 @@ var written = map[string]struct {
 		checkKeys(t, a, "cab4fdd1", "65e8c419")
 		checkStoredQuery(t, clientOf(t, a))
 	}},
+	"154827e": {"0e3afdd5", func(t *testing.T, a *Agent) {
+		checkServices(t, a)
+		checkKeys(t, a, "d4db8a49", "4fe29a29")
+		checkStoredQuery(t, clientOf(t, a))
+	}},
+}
+
+func TestOnlyItsOwnerGetsTheDataOfARelease(t *testing.T) {
+	for _, release := range releases.Since(t, "154827e") {
+		for owner, want := range map[string]bool{"first.default": true, "second.default": false} {
+			cfg, _ := leftBy(t, release)
+			cfg.DataOwner = owner
+			id := start(t, cfg).Node().Self().ID
+			if got := strings.HasPrefix(id.String(), written[release].id); got != want {
+				t.Errorf("%s: %s has the stored identity: %t, want %t", release, owner, got, want)
+			}
+		}
+	}
 }
 
 // A data directory of any release is read completely: the node's identity, its

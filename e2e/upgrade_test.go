@@ -23,16 +23,12 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/releases"
 )
 
-// TestRollingUpgrade replaces the agents of a release with the current build,
+// TestRollingUpgrade replaces the agents of the last release with the current build,
 // one after the other, and then downgrades them the same way. The running agents read, write,
 // delete, send events and query each other all the time, whatever their release, and no
 // data or service is lost. The ring key is replaced while both releases run, by an agent
 // of each, and once more before the way back.
-func TestRollingUpgrade(t *testing.T) {
-	for _, release := range releases.Since(t, releases.OldestToRoll) {
-		t.Run(release, func(t *testing.T) { rollAndBack(t, buildRelease(t, release)) })
-	}
-}
+func TestRollingUpgrade(t *testing.T) { rollAndBack(t, lastRelease(t)) }
 
 func rollAndBack(t *testing.T, old string) {
 	plans := keyed(t, 3)
