@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -25,7 +24,7 @@ func (s *session) check() error {
 	if len(worse) > 0 {
 		return fmt.Errorf("%d of %d cells are worse than the table allows", len(worse), len(s.cells))
 	}
-	fmt.Printf("ok: %d cells; %s lists %d figures\n", len(s.cells), worseFile, len(s.table.worse))
+	fmt.Printf("ok: %d cells, compared with release %s\n", len(s.cells), s.table.release)
 	return nil
 }
 
@@ -45,73 +44,45 @@ func (s *session) judge(argument string) (worse []finding, err error) {
 	return worse, err
 }
 
-func (s *session) shrink() error {
-	open := map[string]bool{} // cells with a listed figure, or with wrong results in all releases
-	for k := range s.table.worse {
-		open[k.cell] = true
-	}
-	for k, e := range s.table.best {
-		if e.high > 0 && isFault(k.figure) {
-			open[k.cell] = true
-		}
-	}
-	s.cells = slices.DeleteFunc(s.cells, func(name string) bool { return !open[name] })
-	before := len(s.table.worse)
-	if err := s.measure("", s.table.shrink); err != nil {
-		return err
-	}
-	fmt.Printf("%s lists %d figures, was %d\n", worseFile, len(s.table.worse), before)
-	return s.table.write()
-}
-
-func (s *session) keep() error {
-	err := s.measure("", func(name string, runs []result) {
-		s.table.shrink(name, runs)
-		s.table.enter(name, runs, "improved")
-	})
+func (s *session) record() error {
+	release, err := lastRelease()
 	if err != nil {
 		return err
 	}
-	return s.table.write()
-}
-
-func (s *session) record(releases []string) error {
-	before := maps.Clone(s.table.best)
-	for i, release := range releases {
-		err := s.measure(release, func(name string, runs []result) {
-			s.table.enter(name, runs, release)
-			if i < len(releases)-1 {
-				return
-			}
-			if _, known := before[key{name, "stuck"}]; known {
-				s.table.shrink(name, runs)
-			} else {
-				s.table.list(name, runs, release)
-			}
-		})
-		if err != nil {
-			return err
-		}
+	if release != s.table.release && len(s.cells) < len(s.table.cells) {
+		return fmt.Errorf("release %s is new, so all cells must be recorded: use -long without -cells", release)
+	}
+	s.table.release = release
+	if err := s.measure(release, s.table.enter); err != nil {
+		return err
 	}
 	return s.table.write()
 }
 
-func (s *session) accept(decision string, names []string) error {
-	if !isDecision(decision) {
-		return fmt.Errorf("%q names no record in docs/internals/adr; want the form adr-0034", decision)
+func (s *session) accept(reason string, names []string) error {
+	words := strings.Fields(reason)
+	if len(words) < 2 {
+		return fmt.Errorf("%q is no reason: say in a sentence what users get for the higher cost", reason)
 	}
 	chosen := slices.DeleteFunc(slices.Clone(figures), func(f figure) bool { return !slices.Contains(names, f.name) })
 	if len(chosen) != len(names) {
 		return fmt.Errorf("not all of %v are figures", names)
 	}
+	accepted := 0
 	err := s.measure("", func(name string, runs []result) {
 		for _, f := range chosen {
-			s.table.accept(name, f, runs, decision)
+			if s.table.accept(name, f, runs, strings.Join(words, " ")) {
+				accepted++
+			}
 		}
 	})
 	if err != nil {
 		return err
 	}
+	if accepted == 0 {
+		return errors.New("none of these figures is worse than the table allows")
+	}
+	fmt.Printf("changed %d rows of %s\n", accepted, figuresFile)
 	return s.table.write()
 }
 
@@ -120,7 +91,7 @@ func (s *session) show(name string, commits []string) error {
 		return err
 	}
 	s.cells = []string{name}
-	titles, columns := []string{"median (high)", "best", "listed"}, []entries{s.table.best, s.table.worse}
+	titles, columns := []string{"median (high)", "table"}, []entries{s.table.bounds}
 	var today []result
 	for _, commit := range append(commits, "") {
 		column := entries{}
@@ -128,7 +99,7 @@ func (s *session) show(name string, commits []string) error {
 			today = runs
 			for _, f := range figures {
 				if values := f.values(runs); len(values) > 0 {
-					column[key{name, f.name}] = summarize(values, commit)
+					column[key{name, f.name}] = summarize(values)
 				}
 			}
 		})

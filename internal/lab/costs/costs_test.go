@@ -85,12 +85,9 @@ func runsOf(p player) []result {
 func recorded(releases ...player) *table {
 	all := newTable()
 	all.cells = []string{example}
-	var runs []result
 	for _, p := range releases {
-		runs = runsOf(p)
-		all.enter(example, runs, "release")
+		all.enter(example, runsOf(p))
 	}
-	all.list(example, runs, "release")
 	return all
 }
 
@@ -120,46 +117,68 @@ func TestOtherRandomNumbersPassAndHigherCostsFail(t *testing.T) {
 	}
 }
 
-func TestAListedFigureCanOnlyImprove(t *testing.T) {
-	all := recorded(steady(100), steady(400))
-	for _, step := range []struct{ today, allowed float64 }{{400, 400}, {900, 400}, {200, 200}, {105, 100}, {900, 100}} {
-		all.shrink(example, runsOf(steady(step.today)))
-		_, onList := all.worse[traffic]
-		if fails(all, steady(step.allowed)) || !fails(all, steady(1.11*step.allowed)) || onList != (step.allowed > 100) {
-			t.Errorf("after %v the list is %v, want a bound of %v", step.today, all.worse, step.allowed)
+func TestTheLastReleaseSetsTheBound(t *testing.T) {
+	for _, earlier := range []float64{100, 900} {
+		all := recorded(steady(earlier), steady(400))
+		if fails(all, steady(400)) || !fails(all, steady(444)) {
+			t.Errorf("after releases with %v and 400, the bound is %v", earlier, all.bounds[traffic])
 		}
 	}
 }
 
 func TestRunsWithWrongResultsSetNoRecord(t *testing.T) {
 	storm := func(string, int) (result, error) { return result{"stuck": 0, "kB": 1, "deaths": 3}, nil }
-	if got := recorded(storm, steady(100)).best[traffic].median; got != 100 {
-		t.Errorf("the record is %v, want 100", got)
-	}
-	all := recorded(storm)
-	all.shrink(example, runsOf(steady(50)))
-	if got := all.best[traffic].median; got != 50 {
-		t.Errorf("the first right value is %v, want 50", got)
+	if got, found := recorded(storm).bounds[traffic]; found {
+		t.Errorf("the record is %v, want none", got)
 	}
 }
 
-func TestOnlyADecisionLoosensTheTable(t *testing.T) {
-	before := recorded(steady(100), steady(400))
+func accepting(value float64, reason string) func(*table) {
+	return func(all *table) { all.accept(example, figure{name: "kB"}, runsOf(steady(value)), reason) }
+}
+
+func TestReasonsStandBesideTheirRows(t *testing.T) {
+	all := recorded(steady(100))
+	all.release = "1234567"
+	accepting(200, "probe #2 is sooner")(all)
+	files := map[string][]byte{figuresFile: all.format(), cellsFile: []byte("edition 2 # counts acks\n" + example + " long # too slow")}
+	got, err := readTable(func(file string) ([]byte, error) { return files[file], nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got.release != all.release || got.bounds[traffic] != (entry{200, 200, "probe #2 is sooner"}) {
+		t.Errorf("release %q has the figures %v", got.release, got.bounds)
+	}
+	want := map[string]string{editionRow: "counts acks", example: "too slow"}
+	if got.edition != "2" || !got.long[example] || !maps.Equal(got.reasons, want) {
+		t.Errorf("the table is %+v", got)
+	}
+}
+
+func TestOnlyANewReasonLoosensTheTable(t *testing.T) {
+	start := func() *table {
+		all := recorded(steady(100))
+		accepting(400, "old")(all)
+		return all
+	}
 	for name, tt := range map[string]struct {
 		edit    func(*table)
 		refused bool
 	}{
-		"shrunk":       {func(all *table) { clear(all.worse) }, false},
-		"decided":      {func(all *table) { all.accept(example, figure{name: "kB"}, runsOf(steady(900)), "adr") }, false},
-		"raised list":  {func(all *table) { all.worse[traffic] = entry{500, 500, "release"} }, true},
-		"longer list":  {func(all *table) { all.worse[key{example, "stuck"}] = entry{1, 1, "release"} }, true},
-		"raised best":  {func(all *table) { maps.Copy(all.best, all.worse) }, true},
-		"deleted best": {func(all *table) { delete(all.best, traffic) }, true},
-		"deleted cell": {func(all *table) { all.cells = nil }, true},
+		"lowered":           {func(all *table) { all.enter(example, runsOf(steady(100))) }, false},
+		"new reason":        {accepting(900, "new"), false},
+		"old reason":        {accepting(900, "old"), true},
+		"no reason":         {accepting(900, ""), true},
+		"deleted figure":    {func(all *table) { delete(all.bounds, traffic) }, true},
+		"deleted cell":      {func(all *table) { all.cells = nil }, true},
+		"edition":           {func(all *table) { all.edition = "2" }, true},
+		"explained edition": {func(all *table) { all.edition, all.reasons[editionRow] = "2", "new" }, false},
+		"long":              {func(all *table) { all.long[example] = true }, true},
+		"explained long":    {func(all *table) { all.long[example], all.reasons[example] = true, "new" }, false},
 	} {
-		all := recorded(steady(100), steady(400))
+		all := start()
 		tt.edit(all)
-		if found := all.loosened(before, func(source string) bool { return source == "adr" }); (len(found) > 0) != tt.refused {
+		if found := all.loosened(start()); (len(found) > 0) != tt.refused {
 			t.Errorf("%s: loosened %v", name, found)
 		}
 	}
@@ -202,27 +221,12 @@ func TestWrongResultsInAFewSeedsFailAlsoInADrawnCell(t *testing.T) {
 	}
 }
 
-func TestTheCommitThatLoosensMustChangeTheDecision(t *testing.T) {
-	const cited, other = decisionsDir + "0034-costs.md", decisionsDir + "0001-other.md"
-	for name, edit := range map[string]func(*table){
-		"limit":   func(all *table) { all.best[traffic] = entry{900, 900, "adr-0034"} },
-		"edition": func(all *table) { all.edition = "2" },
-		"long":    func(all *table) { all.long[example] = true },
-	} {
-		tight, loose := recorded(steady(100)), recorded(steady(100))
-		edit(loose)
-		for _, tt := range []struct {
-			history []revision
-			refused bool
-		}{
-			{[]revision{{"with its record", loose, cited}}, false},
-			{[]revision{{"with another record", loose, other}}, true},
-			{[]revision{{"with a later record", loose, cited}, {"", loose, ""}}, true},
-			{[]revision{{"taken back", tight, cited}, {"", loose, ""}}, false},
-		} {
-			if err := checkRevisions(append(tt.history, revision{"", tight, cited})); (err != nil) != tt.refused {
-				t.Errorf("%s %s: %v", name, tt.history[0].name, err)
-			}
+func TestACommittedRiseFailsUntilItIsRevertedOrExplained(t *testing.T) {
+	tight, loose, explained := recorded(steady(100)), recorded(steady(900)), recorded(steady(100))
+	accepting(900, "new")(explained)
+	for today, refused := range map[revision]bool{{"kept", loose}: true, {"reverted", tight}: false, {"explained", explained}: false} {
+		if err := checkRevisions([]revision{today, {"rise", loose}, {"release", tight}}); (err != nil) != refused {
+			t.Errorf("%s: %v", today.name, err)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 // drawnPerWorse drawn cells may have one that is worse.
 const drawnPerWorse = 20
 
-// tradedFactor is how far a cost may rise in drawn cells, if a decision record has accepted its rise in the table.
+// tradedFactor is how far a cost may rise in drawn cells, if the table has accepted its rise.
 const tradedFactor = 2
 
 func (s *session) draw(seedText, countText, release string) error {
@@ -30,17 +30,17 @@ func (s *session) draw(seedText, countText, release string) error {
 	kept := s.table
 	s.table = newTable()
 	err := s.measure(release, func(name string, runs []result) {
-		s.table.enter(name, runs, release)
+		s.table.enter(name, runs)
 		s.table.dropUnearned(name)
 	})
 	if err != nil {
 		return err
 	}
-	for k, e := range s.table.best {
+	for k, e := range s.table.bounds {
 		if kept.traded(k) || s.table.savedByBacklog(k) {
-			s.table.best[k] = entry{tradedFactor * e.median, tradedFactor * e.high, e.source}
+			s.table.bounds[k] = entry{tradedFactor * e.median, tradedFactor * e.high, e.reason}
 		} else if countsFewProbes(k) {
-			s.table.best[k] = entry{e.median, e.high * (wanProbes + 1) / wanProbes, e.source}
+			s.table.bounds[k] = entry{e.median, e.high * (wanProbes + 1) / wanProbes, e.reason}
 		}
 	}
 	worse, err := s.judge(release)
@@ -78,19 +78,19 @@ func (p player) withStart() player {
 // much still fails, since the other costs are divided by the share of accepted messages.
 func (t *table) dropUnearned(name string) {
 	if t.hasBacklog(name) {
-		delete(t.best, key{name, "refused"})
+		delete(t.bounds, key{name, "refused"})
 	}
 }
 
 // savedByBacklog reports whether a record is low since messages waited for seconds, and so shared their datagrams
-// and acks. ADR 29 accepts that price for prompt delivery.
+// and acks. Prompt delivery is worth that price.
 func (t *table) savedByBacklog(k key) bool {
 	return (k.figure == "datagrams" || k.figure == "kB") && t.hasBacklog(k.cell)
 }
 
 // hasBacklog reports whether most messages of a cell arrived after the deadline of their calls.
 func (t *table) hasBacklog(name string) bool {
-	return t.best[key{name, "p50-ms"}].median >= float64(cell.CallDeadline.Milliseconds())
+	return t.bounds[key{name, "p50-ms"}].median >= float64(cell.CallDeadline.Milliseconds())
 }
 
 // tolerate returns an error unless the worse ones among drawn cells are few, and only cost more.

@@ -64,24 +64,24 @@ func (f figure) values(runs []result) (values []float64) {
 }
 
 // record returns the figure of the runs whose results were right, if at least two thirds were.
-func (f figure) record(runs []result, source string) (entry, bool) {
+func (f figure) record(runs []result) (entry, bool) {
 	right := f.values(slices.DeleteFunc(slices.Clone(runs), func(r result) bool {
 		return slices.ContainsFunc(f.voidedBy, func(fault string) bool { return r[fault] != 0 })
 	}))
 	if 3*len(right) < 2*len(runs) {
 		return entry{}, false
 	}
-	return summarize(right, source), true
+	return summarize(right), true
 }
 
 // entry is how a figure is distributed over random seeds.
 type entry struct {
 	median float64
 	high   float64 // about nine runs in ten stay below it
-	source string  // the commit of a release, a decision record, or "improved"
+	reason string  // why a cost above that of the release was accepted
 }
 
-func summarize(sorted []float64, source string) entry {
+func summarize(sorted []float64) entry {
 	n := len(sorted)
 	high := sorted[n-1]
 	switch {
@@ -92,7 +92,7 @@ func summarize(sorted []float64, source string) entry {
 	case 2*n < fullSeeds:
 		high += (high - sorted[0]) / 2
 	}
-	return entry{round(sorted[n/2]), round(high), source}
+	return entry{median: round(sorted[n/2]), high: round(high)}
 }
 
 // round keeps four significant digits.
@@ -107,16 +107,16 @@ func (f figure) limit(e entry) float64 { return e.high + max(e.median/10, f.slac
 // A share is a part of the runs of a cell.
 type share struct{ some, of int }
 
-// These shares of runs above a limit decide. The gap between listed and failing keeps a figure that is close to its
+// These shares of runs above a limit decide. The gap between risen and failing keeps a figure that is close to its
 // limit from failing by chance.
 var (
-	listed  = share{1, 3} // the figure belongs on the list of worse ones
+	risen   = share{1, 3} // the figure is shown as worse, and can be accepted
 	suspect = share{1, 2} // more seeds are played
 	failing = share{4, 5}
 )
 
 // strict replaces the shares for a wrong result whose record is 0. Such a record allows that one run in 15 was wrong.
-var strict = map[share]share{listed: {2, fullSeeds}, suspect: {1, fullSeeds}, failing: {4, fullSeeds}}
+var strict = map[share]share{risen: {2, fullSeeds}, suspect: {1, fullSeeds}, failing: {4, fullSeeds}}
 
 // isFault reports whether a figure counts wrong results.
 func isFault(name string) bool {

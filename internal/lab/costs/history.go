@@ -2,41 +2,37 @@ package main
 
 import (
 	"fmt"
-	"path/filepath"
+	"os/exec"
 	"slices"
 	"strings"
 )
 
-const (
-	decisionsDir = "docs/internals/adr/"
-	// tableDecision must give the reason for a new edition, and for a cell that becomes long.
-	tableDecision = "adr-0034"
-)
+// lastRelease returns the commit with which the table compares.
+func lastRelease() (string, error) {
+	all, err := output(exec.Command("tools/release"))
+	return all[strings.LastIndex(all, "\n")+1:], err
+}
 
-// A revision is the table of a commit or of the working tree, with the files that changed together with it.
+// A revision is the table of a commit or of the working tree.
 type revision struct {
-	name    string
-	table   *table
-	changed string
+	name  string
+	table *table
 }
 
-// decides reports whether the revision changes the decision record that a source names.
-func (r revision) decides(source string) bool {
-	number, found := strings.CutPrefix(source, "adr-")
-	return found && strings.Contains(r.changed, decisionsDir+number+"-")
-}
-
-// checkHistory checks each change of the table since its edition began.
+// checkHistory checks that the table has the figures of the last release, and each change since they were recorded.
 func (t *table) checkHistory() error {
-	changed, err := git("status", "--porcelain", "--untracked-files=all", "--", decisionsDir)
+	release, err := lastRelease()
 	if err != nil {
 		return err
 	}
-	history := []revision{{"the working tree", t, changed}}
-	commits, err := git("log", "--first-parent", "--format=%h", "--", cellsFile, bestFile, worseFile)
+	if t.release != release {
+		return fmt.Errorf("the table lacks the figures of release %s: run tools/costs record -long", release)
+	}
+	commits, err := git("log", "--first-parent", "--format=%h", release+"..", "--", cellsFile, figuresFile)
 	if err != nil {
 		return err
 	}
+	history := []revision{{"the working tree", t}}
 	for commit := range strings.FieldsSeq(commits) {
 		earlier, err := readTable(func(file string) ([]byte, error) {
 			text, err := git("show", commit+":"+file)
@@ -45,61 +41,50 @@ func (t *table) checkHistory() error {
 		if err != nil {
 			return err
 		}
-		changed, err := git("show", "--first-parent", "--format=", "--name-only", "--diff-filter=d", commit, "--", decisionsDir)
-		if err != nil {
-			return err
-		}
-		history = append(history, revision{"commit " + commit, earlier, changed})
-		if earlier.edition != t.edition {
+		if earlier.release != release {
 			break
 		}
+		history = append(history, revision{"commit " + commit, earlier})
 	}
 	return checkRevisions(history)
 }
 
-// checkRevisions returns an error if a revision loosens the one before it without a decision, unless a later one has
-// taken that back. The newest comes first.
+// checkRevisions returns an error if a revision loosens its predecessor without a reason, unless a later revision has
+// reverted or explained the change. The newest revision comes first.
 func checkRevisions(history []revision) error {
 	for i, r := range history[:len(history)-1] {
 		before := history[i+1].table
-		found := r.table.loosened(before, r.decides)
+		found := r.table.loosened(before)
 		for k := 0; k < i && len(found) > 0; k++ {
-			still := history[k].table.loosened(before, func(string) bool { return false })
+			still := history[k].table.loosened(before)
 			found = slices.DeleteFunc(found, func(f key) bool { return !slices.Contains(still, f) })
 		}
 		if len(found) > 0 {
-			return fmt.Errorf("%s loosens the table, and does not change the decision record for that: %v", r.name, found)
+			return fmt.Errorf("%s loosens these rows of the table without a new reason beside them: %v", r.name, found)
 		}
 	}
 	return nil
 }
 
-// loosened returns where t allows more than an earlier table, without a decision record.
-func (t *table) loosened(earlier *table, decided func(source string) bool) (found []key) {
+// loosened returns the rows in which t allows more than an earlier table, and gives no new reason for it.
+func (t *table) loosened(earlier *table) (found []key) {
 	if t.edition != earlier.edition {
-		if decided(tableDecision) {
+		if isNew(t.reasons[editionRow], earlier.reasons[editionRow]) {
 			return nil
 		}
-		return []key{{figure: "edition"}}
-	}
-	played := map[string]bool{}
-	for _, name := range t.cells {
-		played[name] = true
+		return []key{{figure: editionRow}}
 	}
 	for _, name := range earlier.cells {
-		if t.long[name] && !earlier.long[name] && !decided(tableDecision) {
+		if t.long[name] && !earlier.long[name] && !isNew(t.reasons[name], earlier.reasons[name]) {
 			found = append(found, key{name, "long"})
 		}
 		for _, f := range figures {
 			k := key{name, f.name}
-			looser := func(is entry, has bool, was entry) bool {
-				return !has || !played[name] || (f.limit(is) > f.limit(was) && !decided(is.source))
-			}
-			bound, hasBound := t.bound(k)
-			best, hasBest := t.best[k]
-			if was, had := earlier.bound(k); had && looser(bound, hasBound, was) {
-				found = append(found, k)
-			} else if was, had := earlier.best[k]; had && looser(best, hasBest, was) {
+			was, had := earlier.bounds[k]
+			is, has := t.bounds[k]
+			removed := !has || !slices.Contains(t.cells, name)
+			raised := f.limit(is) > f.limit(was) && !isNew(is.reason, was.reason)
+			if had && (removed || raised) {
 				found = append(found, k)
 			}
 		}
@@ -107,9 +92,5 @@ func (t *table) loosened(earlier *table, decided func(source string) bool) (foun
 	return found
 }
 
-// isDecision reports whether a source such as "adr-0034" names a decision record.
-func isDecision(source string) bool {
-	number, found := strings.CutPrefix(source, "adr-")
-	files, err := filepath.Glob(decisionsDir + number + "-*.md")
-	return found && err == nil && len(files) == 1
-}
+// isNew reports whether a row has a reason that it did not have before. An old reason explains no further rise.
+func isNew(reason, before string) bool { return reason != "" && reason != before }

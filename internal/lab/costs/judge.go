@@ -48,7 +48,7 @@ func (p player) playAll(name string) ([]result, error) {
 // exceeded returns the figures of a cell that are worse than their bounds in a share of the runs.
 func (t *table) exceeded(name string, runs []result, s share) []figure {
 	return slices.DeleteFunc(slices.Clone(figures), func(f figure) bool {
-		bound, found := t.bound(key{name, f.name})
+		bound, found := t.bounds[key{name, f.name}]
 		return !found || !f.exceeds(runs, bound, s)
 	})
 }
@@ -61,87 +61,53 @@ type finding struct {
 
 // judge plays a cell, and compares it with the table.
 func (t *table) judge(p player, name string) (worse finding, err error) {
-	if _, found := t.best[key{name, "stuck"}]; !found {
+	if _, found := t.bounds[key{name, "stuck"}]; !found {
 		return finding{}, fmt.Errorf("%s has no figures yet: see tools/costs record", name)
 	}
 	runs, err := p.playWhile(name, func(runs []result) bool { return len(t.exceeded(name, runs, suspect)) > 0 })
 	for _, f := range t.exceeded(name, runs, failing) {
-		bound, _ := t.bound(key{name, f.name})
+		bound := t.bounds[key{name, f.name}]
 		worse.wrong = worse.wrong || isFault(f.name)
-		worse.report += fmt.Sprintf("\t%s is %g, was %g (%s), limit %g\n",
-			f.name, summarize(f.values(runs), "").median, bound.median, bound.source, round(f.limit(bound)))
+		worse.report += fmt.Sprintf("\t%s is %g, was %g, limit %g\n",
+			f.name, summarize(f.values(runs)).median, bound.median, round(f.limit(bound)))
 	}
 	return worse, err
 }
 
-// enter takes the figures of a release that are better than the best so far.
-func (t *table) enter(name string, runs []result, release string) {
+// enter replaces the figures of a cell with those of some runs.
+func (t *table) enter(name string, runs []result) {
 	for _, f := range figures {
 		k := key{name, f.name}
-		best, found := t.best[k]
-		e, right := f.record(runs, release)
-		if right && (!found || f.beats(e, best)) {
-			t.best[k] = e
+		delete(t.bounds, k)
+		if e, right := f.record(runs); right {
+			t.bounds[k] = e
 		}
 	}
 }
 
-// beats reports whether an entry is better than another by more than chance. Taking the luckiest of many equal
-// entries would tighten a limit until the same code fails.
-func (f figure) beats(e, other entry) bool {
-	return e.high < other.median && f.limit(e) < f.limit(other)
+// isWorse reports whether a figure has risen, even if not far enough to fail.
+func (t *table) isWorse(name string, f figure, runs []result) bool {
+	bound, found := t.bounds[key{name, f.name}]
+	return found && f.exceeds(runs, bound, risen)
 }
 
-// worseThanBest reports whether a figure belongs on the list of worse ones.
-func (t *table) worseThanBest(name string, f figure, runs []result) bool {
-	best, found := t.best[key{name, f.name}]
-	return found && f.exceeds(runs, best, listed)
-}
-
-// list starts the list of worse figures for a new cell.
-func (t *table) list(name string, runs []result, release string) {
-	for _, f := range figures {
-		if t.worseThanBest(name, f, runs) {
-			t.worse[key{name, f.name}] = summarize(f.values(runs), release)
-		}
+// accept makes today's value of a figure its bound, if the value is worse. It reports whether it has done so.
+func (t *table) accept(name string, f figure, runs []result, reason string) bool {
+	if !t.isWorse(name, f, runs) {
+		return false
 	}
+	e := summarize(f.values(runs))
+	e.reason = reason
+	t.bounds[key{name, f.name}] = e
+	return true
 }
 
-// shrink takes the figures of a cell off the list that are as good as the best, and lowers those that have improved.
-// A figure that no release has, since the results of all were wrong, gets its first value.
-func (t *table) shrink(name string, runs []result) {
-	for _, f := range figures {
-		k := key{name, f.name}
-		_, recorded := t.best[k]
-		was, found := t.worse[k]
-		now, right := f.record(runs, "improved")
-		switch {
-		case !right:
-		case !recorded:
-			t.best[k] = now
-		case !found:
-		case !t.worseThanBest(name, f, runs):
-			delete(t.worse, k)
-		case f.beats(now, was):
-			t.worse[k] = now
-		}
-	}
-}
-
-// accept makes today's value of a figure the best one, if it is worse.
-func (t *table) accept(name string, f figure, runs []result, decision string) {
-	if t.worseThanBest(name, f, runs) {
-		t.best[key{name, f.name}] = summarize(f.values(runs), decision)
-		delete(t.worse, key{name, f.name})
-	}
-}
-
-// traded reports whether a decision record has accepted a worse value of a figure on the same kind of network. The
+// traded reports whether the table has accepted a worse value of a figure on the same kind of network. The
 // trade holds for drawn cells, too, but never for wrong results. A trade for one operation does not hold for them.
 func (t *table) traded(drawn key) bool {
 	network := drawn.cell[:strings.IndexAny(drawn.cell, ":/")]
-	for k, e := range t.best {
-		if k.figure != drawn.figure || isFault(k.figure) || !strings.HasPrefix(e.source, "adr-") {
+	for k, e := range t.bounds {
+		if k.figure != drawn.figure || isFault(k.figure) || e.reason == "" {
 			continue
 		}
 		if c, err := cell.Parse(k.cell); err == nil && c.Operation == "" && c.Network == network {
@@ -153,11 +119,11 @@ func (t *table) traded(drawn key) bool {
 
 // verdict says for people how a figure compares with the table.
 func (t *table) verdict(name string, f figure, runs []result) string {
-	if bound, found := t.bound(key{name, f.name}); found && f.exceeds(runs, bound, failing) {
+	if bound, found := t.bounds[key{name, f.name}]; found && f.exceeds(runs, bound, failing) {
 		return "FAILS"
 	}
-	if t.worseThanBest(name, f, runs) {
-		return "worse than the best"
+	if t.isWorse(name, f, runs) {
+		return "worse"
 	}
 	return ""
 }

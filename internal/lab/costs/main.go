@@ -1,4 +1,4 @@
-// Command costs compares what clusters cost with the best figures that a release has had. Run it as tools/costs.
+// Command costs compares what clusters cost with the figures of the last release. Run it as tools/costs.
 // docs/internals/costs.md is its manual.
 //
 // Package play measures one run. player.go and patches.go build that for a commit, figures.go and judge.go compare
@@ -17,12 +17,10 @@ import (
 const usage = `usage: tools/costs COMMAND [FLAGS] [ARGUMENTS]
 
   check                      fail if a figure is worse than the table allows
-  shrink                     take what has improved off the list of worse figures
-  keep                       do that, and enter today's gains, so that they cannot be lost before the release
   show CELL [COMMIT...]      print the figures of any cell: the table's, today's, and those of commits
   draw SEED COUNT COMMIT     compare today's code with a commit on random cells
-  record COMMIT...           enter the figures of releases, oldest first
-  accept adr-NNNN FIGURE...  enter today's worse values, for the reason in a decision record
+  record                     enter the figures of the last release
+  accept REASON FIGURE...    enter today's worse values, with the reason beside them
 
 `
 
@@ -64,16 +62,12 @@ func run(args []string) error {
 	switch {
 	case command == "check" && len(args) == 0:
 		return s.check()
-	case command == "shrink" && len(args) == 0:
-		return s.shrink()
-	case command == "keep" && len(args) == 0:
-		return s.keep()
 	case command == "show" && len(args) >= 1:
 		return s.show(args[0], args[1:])
 	case command == "draw" && len(args) == 3:
 		return s.draw(args[0], args[1], args[2])
-	case command == "record" && len(args) >= 1:
-		return s.record(args)
+	case command == "record" && len(args) == 0:
+		return s.record()
 	case command == "accept" && len(args) >= 2:
 		return s.accept(args[0], args[1:])
 	}

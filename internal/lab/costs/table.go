@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -10,18 +9,22 @@ import (
 )
 
 const (
-	home      = "internal/lab/costs"
-	cellsFile = home + "/cells.txt"
-	bestFile  = home + "/best.txt"
-	worseFile = home + "/worse.txt"
+	home        = "internal/lab/costs"
+	cellsFile   = home + "/cells.txt"
+	figuresFile = home + "/figures.txt"
+
+	editionRow = "edition"
 )
 
-// table is the content of the three files.
+// table is the content of the two files. In both, a row may end with "#" and a reason.
 type table struct {
-	edition     string // figures of different editions were measured differently
-	cells       []string
-	long        map[string]bool
-	best, worse entries
+	edition string // figures of different editions were measured differently
+	cells   []string
+	long    map[string]bool
+	reasons map[string]string // of the rows of cellsFile, by cell or editionRow
+
+	release string  // the commit on which the figures were measured
+	bounds  entries // what today's code must not be worse than
 }
 
 type (
@@ -29,29 +32,24 @@ type (
 	entries map[key]entry
 )
 
-func newTable() *table { return &table{long: map[string]bool{}, best: entries{}, worse: entries{}} }
-
-// bound returns the entry that today's code must not be worse than.
-func (t *table) bound(k key) (entry, bool) {
-	if e, found := t.worse[k]; found {
-		return e, true
-	}
-	e, found := t.best[k]
-	return e, found
+func newTable() *table {
+	return &table{long: map[string]bool{}, reasons: map[string]string{}, bounds: entries{}}
 }
 
 func readTable(read func(file string) ([]byte, error)) (*table, error) {
 	t := newTable()
-	for file, parse := range map[string]func(string) error{cellsFile: t.parseCell, bestFile: t.best.parse, worseFile: t.worse.parse} {
+	for file, parse := range map[string]func(row, reason string) error{cellsFile: t.parseCell, figuresFile: t.parseFigure} {
 		text, err := read(file)
 		if err != nil {
 			return nil, err
 		}
 		for i, line := range strings.Split(string(text), "\n") {
-			if line == "" || line[0] == '#' {
+			row, reason, _ := strings.Cut(line, "#")
+			row = strings.TrimSpace(row)
+			if row == "" {
 				continue
 			}
-			if err := parse(line); err != nil {
+			if err := parse(row, strings.TrimSpace(reason)); err != nil {
 				return nil, fmt.Errorf("%s:%d: %w", file, i+1, err)
 			}
 		}
@@ -59,42 +57,52 @@ func readTable(read func(file string) ([]byte, error)) (*table, error) {
 	return t, nil
 }
 
-func (t *table) parseCell(line string) error {
-	if edition, found := strings.CutPrefix(line, "edition "); found {
+func (t *table) parseCell(row, reason string) error {
+	if edition, found := strings.CutPrefix(row, editionRow+" "); found {
 		t.edition = edition
+		t.reasons[editionRow] = reason
 		return nil
 	}
-	name, long := strings.CutSuffix(line, " long")
+	name, long := strings.CutSuffix(row, " long")
 	t.cells = append(t.cells, name)
 	t.long[name] = long
+	t.reasons[name] = reason
 	_, err := cell.Parse(name)
 	return err
 }
 
-func (all entries) parse(line string) error {
+func (t *table) parseFigure(row, reason string) error {
+	if release, found := strings.CutPrefix(row, "release "); found {
+		t.release = release
+		return nil
+	}
 	var k key
-	var e entry
-	_, err := fmt.Sscanln(line, &k.cell, &k.figure, &e.median, &e.high, &e.source)
-	all[k] = e
+	e := entry{reason: reason}
+	_, err := fmt.Sscanln(row, &k.cell, &k.figure, &e.median, &e.high)
+	t.bounds[k] = e
 	return err
 }
 
-func (t *table) write() error {
-	return cmp.Or(
-		os.WriteFile(bestFile, t.format(t.best, "The best figures that a release has had, and gains since then."), 0o644),
-		os.WriteFile(worseFile, t.format(t.worse, "Figures that are worse than the best. This list can only shrink."), 0o644),
-	)
-}
+func (t *table) write() error { return os.WriteFile(figuresFile, t.format(), 0o644) }
 
-func (t *table) format(all entries, title string) []byte {
-	text := fmt.Appendf(nil, "# %s\n# Written by tools/costs; see docs/internals/costs.md. Columns: cell, figure, median, high, source.\n", title)
+const figuresHeader = `# The figures of the last release. A row that ends with a reason has a higher cost that was accepted since then.
+# Written by tools/costs; see docs/internals/costs.md. Columns: cell, figure, median, high.
+`
+
+func (t *table) format() []byte {
+	text := fmt.Appendf(nil, "%srelease %s\n", figuresHeader, t.release)
 	for _, name := range t.cells {
-		gap := "\n"
+		text = append(text, '\n')
 		for _, f := range figures {
-			if e, found := all[key{name, f.name}]; found {
-				text = fmt.Appendf(text, "%s%s %-16s %8g %8g %s\n", gap, name, f.name, e.median, e.high, e.source)
-				gap = ""
+			e, found := t.bounds[key{name, f.name}]
+			if !found {
+				continue
 			}
+			text = fmt.Appendf(text, "%s %-16s %8g %8g", name, f.name, e.median, e.high)
+			if e.reason != "" {
+				text = fmt.Appendf(text, " # %s", e.reason)
+			}
+			text = append(text, '\n')
 		}
 	}
 	return text
