@@ -1,17 +1,14 @@
 package mutants
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-)
 
-// quickly makes the compiler use less CPU, which is most of what a mutant costs. Stack traces need no debug
-// information, and the builds already run side by side.
-const quickly = "-gcflags=./...=-dwarf=false -c=1"
+	"github.com/hearsay-gossip/hearsay/sim/mutants/internal/overlay"
+)
 
 // Build lays the patch over the source at root and builds the victim, with the
 // changed files beside it in dir. It returns the path of the binary, which ends
@@ -21,15 +18,13 @@ func (m *Mutant) Build(root, dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	list, err := m.overlay(root, dir)
+	files, err := m.patched(root)
 	if err != nil {
 		return "", err
 	}
 	binary := filepath.Join(dir, m.Name)
-	cmd := exec.Command("go", "build", quickly, "-overlay", list, "-o", binary, "./sim/mutants/victim")
-	cmd.Dir = root
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%s: %w\n%s", m.Name, err, out)
+	if err := files.BuildVictim(root, binary); err != nil {
+		return "", err
 	}
 	return binary, nil
 }
@@ -37,11 +32,15 @@ func (m *Mutant) Build(root, dir string) (string, error) {
 // RunTest runs the tests that [Mutant.Test] names on the patched source, with the changed files in dir, which
 // must be absolute.
 func (m *Mutant) RunTest(root, dir string) (End, error) {
-	list, err := m.overlay(root, dir)
+	files, err := m.patched(root)
 	if err != nil {
 		return End{}, err
 	}
-	cmd := exec.Command("go", "test", quickly, "-vet=off", "-failfast", "-overlay", list, m.Test)
+	list, err := files.Write(root, filepath.Join(dir, m.Name+".src"))
+	if err != nil {
+		return End{}, err
+	}
+	cmd := exec.Command("go", "test", "-vet=off", "-failfast", "-overlay", list, m.Test)
 	cmd.Dir = root
 	out, err := cmd.CombinedOutput()
 	if _, failed, found := strings.Cut(string(out), "--- FAIL: "); found {
@@ -53,30 +52,9 @@ func (m *Mutant) RunTest(root, dir string) (End, error) {
 	return End{Runs: 1}, nil
 }
 
-// overlay writes the changed files to dir, and returns the path of their list for go build -overlay.
-func (m *Mutant) overlay(root, dir string) (string, error) {
-	sources := filepath.Join(dir, m.Name+".src")
-	if err := os.MkdirAll(sources, 0o755); err != nil {
-		return "", err
-	}
-	changed, err := m.Apply(func(path string) ([]byte, error) { return os.ReadFile(filepath.Join(root, path)) })
-	if err != nil {
-		return "", err
-	}
-	overlay := struct{ Replace map[string]string }{make(map[string]string)}
-	for path, text := range changed {
-		copied := filepath.Join(sources, strings.ReplaceAll(path, "/", "_"))
-		if err := os.WriteFile(copied, text, 0o644); err != nil {
-			return "", err
-		}
-		overlay.Replace[filepath.Join(root, path)] = copied
-	}
-	text, err := json.Marshal(overlay)
-	if err != nil {
-		return "", err
-	}
-	list := filepath.Join(sources, "overlay.json")
-	return list, os.WriteFile(list, text, 0o644)
+// patched returns the files that the patch changes in the source at root.
+func (m *Mutant) patched(root string) (overlay.Files, error) {
+	return m.Apply(func(path string) ([]byte, error) { return os.ReadFile(filepath.Join(root, path)) })
 }
 
 // Root returns where the module of the working directory is.

@@ -1,6 +1,5 @@
-// Command run builds every mutant and runs the swarm on it until it is caught,
-// on two processors up to half an hour for all of them. It fails if one survives
-// that should not, or one is caught that should not.
+// Command run runs the swarm on every mutant until it is caught. It fails if a harmful mutant
+// survives, or a harmless mutant is caught. Most mutants share one build; see shared.go.
 //
 //	go run ./sim/mutants/run [-runs 2000] [-nodes 30] [name ...]
 //	go run ./sim/mutants/run -build DIR name ...
@@ -62,6 +61,7 @@ type lab struct {
 	runs, nodes, workers int
 	seed                 uint64
 	root, scratch        string
+	binaries             map[string]string // of the mutants in the shared build, by name
 }
 
 // outcome is the result of one mutant.
@@ -82,6 +82,9 @@ func (l *lab) run(names []string) error {
 	if l.scratch, err = os.MkdirTemp("", "mutants"); err != nil {
 		return err
 	}
+	if err := l.buildShared(chosen); err != nil {
+		return errors.Join(err, os.RemoveAll(l.scratch))
+	}
 	done := l.all(chosen)
 	errs := []error{os.RemoveAll(l.scratch)}
 	var runs []int
@@ -96,6 +99,31 @@ func (l *lab) run(names []string) error {
 		fmt.Printf("%d broken builds caught: median %d runs, at worst %d\n", len(runs), runs[len(runs)/2], runs[len(runs)-1])
 	}
 	return errors.Join(errs...)
+}
+
+// buildShared builds one victim for all the mutants that fit into it.
+func (l *lab) buildShared(chosen []mutants.Mutant) error {
+	read := func(path string) ([]byte, error) { return os.ReadFile(filepath.Join(l.root, path)) }
+	shared := sharedBuild{read: read, files: make(map[string]*source)}
+	binary := filepath.Join(l.scratch, "shared")
+	l.binaries = make(map[string]string)
+	for _, m := range chosen {
+		if m.Test != "" {
+			continue
+		}
+		fits, err := shared.add(&m)
+		if err != nil {
+			return err
+		}
+		if fits {
+			l.binaries[m.Name] = binary
+		}
+	}
+	if len(l.binaries) == 0 {
+		return nil
+	}
+	fmt.Printf("%d of %d mutants share one build\n", len(l.binaries), len(chosen))
+	return shared.overlay().BuildVictim(l.root, binary)
 }
 
 // build leaves the binaries of mutants in a directory, to be run by hand.
@@ -158,17 +186,18 @@ func (l *lab) all(chosen []mutants.Mutant) []outcome {
 	return done
 }
 
-// one builds a mutant and runs it until it is caught.
+// one runs a mutant until it is caught.
 func (l *lab) one(m mutants.Mutant) outcome {
 	o := outcome{Mutant: m}
 	if m.Test != "" {
 		o.End, o.err = m.RunTest(l.root, l.scratch)
 		return o
 	}
-	binary, err := m.Build(l.root, l.scratch)
-	if err != nil {
-		o.err = err
-		return o
+	binary, built := l.binaries[m.Name]
+	if !built {
+		if binary, o.err = m.Build(l.root, l.scratch); o.err != nil {
+			return o
+		}
 	}
 	runs := l.runs
 	switch {
@@ -186,9 +215,10 @@ func (l *lab) one(m mutants.Mutant) outcome {
 	}
 	var said bytes.Buffer
 	cmd.Stderr = &said
+	cmd.Env = append(os.Environ(), switchVariable+"="+m.Name)
 	text, err := cmd.Output()
 	if err == nil {
-		err = errors.Join(json.Unmarshal(text, &o.End), os.Remove(binary)) // 40 of them are large
+		err = json.Unmarshal(text, &o.End)
 	}
 	if err != nil {
 		o.err = fmt.Errorf("%s: %w\n%s", m.Name, err, said.String())
