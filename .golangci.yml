@@ -5,8 +5,6 @@
 version: "2"
 
 run:
-  # bounds the whole run: a cold cache on two cores needs minutes
-  timeout: 20m
   build-tags: [e2e, large, datacenters]
 
 linters:

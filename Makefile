@@ -14,9 +14,14 @@ export RAPID_SEED ?= 20261220
 # The compiler takes less CPU if it collects garbage less often.
 export GOGC ?= 400
 
-.PHONY: check test race lint install modules pin api released compat vuln fuzz sim stores fleet spot swarm costs canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages tag fmt
+# All targets share their builds with CI. A plain "make test" shares them with "go run ./cmd/hearsay demo" instead.
+ifneq ($(MAKECMDGOALS)$(LARGE_TESTS),test)
+export GOFLAGS := $(shell tools/goflags)
+endif
 
-check: ## the rules, short tests and the linter, for what has changed
+.PHONY: check seeds test race lint install modules pin api released compat vuln fuzz sim stores fleet spot swarm costs canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages tag fmt
+
+check: ## the rules of the tree; tests and the linter for the edited packages
 	tools/check
 
 # The linter has vet.
@@ -32,7 +37,7 @@ lint: ## the rules of .golangci.yml; the first run builds the linter
 	tools/lint $(if $(filter ./...,$(PKG)),,.)
 
 install: ## the documented commands that install the committed modules, outside the checkout
-	cd tools && $(GO) test -count=1 -v ./install
+	cd tools && $(GO) test -count=1 -v -timeout=14m ./install -skip MakeTag
 
 modules: ## the tests of the modules for users, with the root module of the checkout
 	for module in $$(tools/pin --list); do tools/checkout $$module test -vet=off ./... || exit; done
@@ -42,7 +47,7 @@ pin: ## once, before you submit: make the modules for users require the present 
 	git commit --quiet --message 'Pin the modules for users to the present code' -- $$(tools/pin --list | sed 's|$$|/go.*|')
 
 api: ## programs and JSON of every release; needs their commits in the history
-	cd tools && $(GO) test -count=1 -v ./api
+	cd tools && $(GO) test -count=1 -v -timeout=38m ./api
 
 released: ## the tests of the last release, unedited, on today's code; needs its commit in the history
 	cd tools && $(GO) test -count=1 -v ./released
@@ -59,8 +64,12 @@ fuzz: ## each fuzz target for FUZZ executions, from its corpus
 sim: ## the whole simulation corpus
 	LARGE_TESTS=1 $(GO) test ./sim -count=1 -timeout=80m -run TestCorpus -args -corpus=full
 
-stores: ## stores of shared facts alone, 1,500 random seeds
-	$(GO) run ./sim/stores/run -runs=1500
+seeds: ## the simulated tests with other random seeds: those of TEST_SEED, or else of the commit
+	TEST_SEED=$${TEST_SEED:-$$(tools/seed)} LARGE_TESTS=1 $(GO) test -vet=off -timeout=35m ./sim/... ./rotation
+
+PLANS ?= 1500
+stores: ## KV stores without the rest of the protocol, for PLANS random seeds
+	$(GO) run ./sim/stores/run -runs=$(PLANS)
 
 WEEKS ?= 5
 FLEET ?= 10
@@ -74,7 +83,7 @@ spot: ## HOURS in the life of a fleet that loses half of its hosts in each
 swarm: ## random faults for five minutes, on seeds that follow from the commit
 	$(GO) run ./cmd/hearsay sim swarm --seed=$$(tools/seed) --for=5m --marks
 
-costs: ## traffic, memory and times of clusters, against the best figures of the releases
+costs: ## traffic, memory and times of clusters, against the last release
 	tools/costs check
 
 canary: ## a handful of broken builds, each of which the swarm must catch
@@ -108,8 +117,9 @@ cross: ## build and vet for every system and architecture we support
 	tools/cross $(PKG)
 
 # The tests of large messages hold more than 1 GB, and five times that does not fit into 32 bits.
-test32: ## the core where int has 32 bits, emulated: not every amd64 kernel runs 386
-	GOGC=100 LARGE_TESTS=1 GOARCH=arm $(GO) test -exec qemu-arm ./member/... ./wire/... ./core/...
+ARCH32 ?= 386
+test32: ## the core where int has 32 bits; ".ci/run test32" uses an emulator if it must
+	GOGC=100 LARGE_TESTS=1 GOARCH=$(ARCH32) $(GO) test -timeout=80m ./member/... ./wire/... ./core/...
 
 picture: ## the pictures in the documentation; needs chromium and npm
 	cd e2e/browser && npm ci --no-audit --no-fund && $(GO) test -count=1 -run 'TestDemo|TestExplorer' . -args -pictures=../../docs

@@ -3,8 +3,6 @@ package seal
 import (
 	"slices"
 	"testing"
-
-	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 func TestOnlyTheVerySignatureIsRemembered(t *testing.T) {
@@ -43,7 +41,6 @@ func TestOnlyTheVerySignatureIsRemembered(t *testing.T) {
 }
 
 func TestRecognisingASignatureAllocatesNothing(t *testing.T) {
-	testsize.Allocations(t)
 	i := testIdentity(1)
 	message := []byte("again and again")
 	signature := i.Sign(message)

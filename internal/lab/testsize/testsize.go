@@ -1,7 +1,7 @@
 // Package testsize tells tests how much time they may take.
 //
-//	make check               -short: no slow tests
-//	make test                all but the large tests
+//	go test -short           no slow tests; CI uses this under the race detector
+//	make check, make test    all but the large tests
 //	make test LARGE_TESTS=1  all tests, with all their seeds; CI runs this
 package testsize
 
@@ -24,15 +24,6 @@ func Large(t testing.TB) {
 	t.Helper()
 	if !Pick(false, false, true) {
 		t.Skip("a large test: run it with LARGE_TESTS=1, and without -short")
-	}
-}
-
-// Allocations skips a test under -short. It is for tests whose count of allocations depends on
-// inlining, which make check turns off.
-func Allocations(t testing.TB) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("it counts allocations: run it without -short")
 	}
 }
 

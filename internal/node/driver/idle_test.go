@@ -10,7 +10,6 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
-	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 )
 
@@ -109,7 +108,6 @@ func (p *pair) deliver() bool {
 // The clock is fixed: the time of day says when a node tests its streams, and after that this pair, which has
 // none, is not idle.
 func TestAnIdleNodeAllocatesNextToNothing(t *testing.T) {
-	testsize.Allocations(t)
 	synctest.Test(t, measureIdlePair)
 }
 
