@@ -159,7 +159,7 @@ func TestOnlyTheStaleSideOfAPartitionWarnsAndFails(t *testing.T) {
 	})
 }
 
-func TestAnImportSkipsEqualValuesOnlyIfAllMembersAnswer(t *testing.T) {
+func TestAnImportOfEqualValuesWinsOverAnEarlierWriteBehindAPartition(t *testing.T) {
 	for _, importer := range []int{0, 2} {
 		synctest.Test(t, func(t *testing.T) {
 			var cut atomic.Bool
@@ -170,11 +170,12 @@ func TestAnImportSkipsEqualValuesOnlyIfAllMembersAnswer(t *testing.T) {
 				f, _ := all[importer].cfg.Node.Facts("").Get("k")
 				return f.Dot.String()
 			}
-			if first, second := run(), run(); first != second {
-				t.Errorf("a current agent has replaced %s by %s", first, second)
+			if first, second := run(), run(); first == second {
+				t.Errorf("the second import has not replaced the write %s", first)
 			}
 			cut.Store(true)
 			timed(t, all[2-importer], "PUT /v1/kv/k?copies=1", "b")
+			time.Sleep(time.Millisecond) // the resolution of the clocks that order writes
 			run()
 			cut.Store(false)
 			time.Sleep(time.Minute)

@@ -30,8 +30,8 @@ var (
 	gone       = Member{Heard: -1} // it keeps a place in a list
 
 	// Pasts.
-	wasLoaded  = Past{Saved{State: Loaded, Lineage: ours}, true, true}
-	wasSyncing = Past{Saved{State: Syncing, Lineage: ours}, true, true}
+	wasLoaded  = Past{Saved: Saved{State: Loaded, Lineage: ours}, HasPeers: true, HasFacts: true}
+	wasSyncing = Past{Saved: Saved{State: Syncing, Lineage: ours}, HasPeers: true, HasFacts: true}
 
 	complete = Fetch{Answered: true, Complete: true}
 )
