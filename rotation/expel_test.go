@@ -179,7 +179,7 @@ func TestAPardonedNodeComesBackByItsNodeKey(t *testing.T) {
 // A dead member holds the expulsion up. Meanwhile the intruder joins under another name, and does all
 // that the old key lets it do.
 func TestAnIntruderCannotGetIntoAnUnfinishedExpulsion(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for name, at := range map[string]int{"resumed after a restart": 0, "resumed at another member": 1} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 // The operator's file stays as it was at the first start. The memo forgets removed keys in time, and
 // one of the nodes was away when the key was removed.
 func TestAFileThatServedTheFirstStartNeverBringsItsKeyBack(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for _, expulsion := range []bool{false, true} {
 		t.Run(fmt.Sprint("expulsion=", expulsion), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

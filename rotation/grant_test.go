@@ -38,7 +38,7 @@ func TestAReadmittedNodeFetchesItsKeyFromAnyMemberWhenItAppears(t *testing.T) {
 }
 
 func TestALaterDecisionEndsTheRightOfAReadmittedNode(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for name, end := range map[string]func(*testing.T, *cluster){
 		"left out": func(t *testing.T, c *cluster) { c.nodes[1].rotate(t, "n3") },
 		"expelled": func(t *testing.T, c *cluster) { c.nodes[1].expel(t, Order{Members: Members{"n3"}}) },

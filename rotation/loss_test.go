@@ -16,7 +16,7 @@ var nodes = flag.Int("nodes", 20, "size of the cluster that replaces its key und
 // A cluster that loses one datagram in twenty replaces its key within half a minute. No member is
 // suspected, and no message is lost.
 func TestAKeyIsReplacedUnderLoss(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	synctest.Test(t, func(t *testing.T) {
 		const messages = 30
 		size := *nodes

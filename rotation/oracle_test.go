@@ -21,7 +21,7 @@ var stories = flag.Int("stories", 3, "how many random stories of rotations the o
 // Members miss rotations and an expulsion, and write before they leave and as soon as they are back. The swarm
 // has no encryption, so these are real nodes.
 func TestRotationsAndExpulsionsKeepTheGuarantees(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for seed := range *stories {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -90,7 +90,7 @@ func playReturns(t *testing.T, drawn *rand.Rand) {
 // Two members meet the expelled node and get the key by hand. For a long time they then reach only each other, and a new
 // node that has the key and has met nobody.
 func TestSilenceReleasesNoNodeThatHasAKeyFromAfterAnExpulsion(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for _, rotations := range []int{0, 2} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, 4)

@@ -55,7 +55,7 @@ func (c *cluster) awaitLive(count int, at ...*node) time.Duration {
 }
 
 func TestMembersThatMissedRotationsGetTheKeyByThemselves(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for _, away := range []int{1, 3, 6} {
 		t.Run(fmt.Sprint(away, " of 8"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -90,7 +90,7 @@ func TestMembersThatMissedRotationsGetTheKeyByThemselves(t *testing.T) {
 
 // Two members are left out of a rotation, meet each other and write. They have been through an expulsion before, or not.
 func TestAnOrdinaryRotationCostsNoWrite(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	ways := map[string]func(from, to *node){
 		"command": func(from, to *node) { _, _ = from.Readmit(context.Background(), to.Self().Name) }, // it is repeated
 		"file":    func(from, to *node) { to.offerFile(from.Ring()) },
@@ -224,7 +224,7 @@ func TestAKeyThatComesByHandLetsNoLaterWriteIn(t *testing.T) {
 }
 
 func TestAHostThatHasRetiredAllOthersGetsTheKey(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for _, listed := range []time.Duration{time.Hour, 6 * time.Minute} { // or it has forgotten them, too
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, 3, func(c *hearsay.Config) {
@@ -263,7 +263,7 @@ func TestASurvivorThatHasRestartedGivesTheKeyOfAnExpulsion(t *testing.T) {
 
 // One member has taken part in the expulsion, and one has joined when its key was gone. Both are forgotten, and miss a rotation.
 func TestAnEarlierExpulsionCostsNoWrite(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	for _, running := range []bool{true, false} { // when the key comes
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, 4, func(c *hearsay.Config) { c.Timing.LeftRetention = time.Minute })
@@ -609,7 +609,7 @@ func TestOnlyTheLargerSideOfAPartitionRotatesAndTheOtherLosesNothing(t *testing.
 }
 
 func TestNoOtherNodeGetsTheKeyByItself(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 5)
 		first, old := c.nodes[0], c.nodes[0].Ring()

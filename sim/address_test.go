@@ -8,6 +8,7 @@ import (
 
 // When a running node's address changes, the others learn the new one and do not declare it dead.
 func TestARunningNodeMoves(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 20, 1)
 	for i, text := range []string{"10.9.9.1:7946", "10.9.9.2:7946"} {
 		addr := netip.MustParseAddrPort(text)

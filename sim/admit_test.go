@@ -34,6 +34,7 @@ func lists(n *sim.Node, name string) bool {
 }
 
 func TestARefusedNodeIsNoMemberAnywhere(t *testing.T) {
+	t.Parallel()
 	lab := sim.Prepare(t, sim.Options{Nodes: 5, Seed: 1, Admit: wary(0, 1, 2, 3)})
 	for i := range 5 {
 		lab.Start(i)
@@ -60,6 +61,7 @@ func TestARefusedNodeIsNoMemberAnywhere(t *testing.T) {
 
 // Nodes 0 and 1 refuse the last node. The others have no rule.
 func TestMembersMayDisagreeAboutANode(t *testing.T) {
+	t.Parallel()
 	comparisons := 0
 	count := func(_ int, _ time.Duration, e *core.Event) {
 		if e.Kind == effect.SyncStarted {

@@ -13,6 +13,7 @@ import (
 
 // In the simulator a range loop ends when nothing is new. The next loop yields what came since.
 func TestASecondRangeGoesOnWhereTheFirstStopped(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 1})
 	asker := lab.Node(0)
 	for _, n := range lab.Running() {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestWaitingLetsTimePass(t *testing.T) {
+	t.Parallel()
 	ctx, lab := t.Context(), New(t, Options{Nodes: 5, Seed: 1})
 	n := lab.Restart(4)
 	if err := n.WaitJoined(ctx); err != nil || len(n.LiveMembers()) != 5 {
@@ -40,6 +41,7 @@ func TestWaitingLetsTimePass(t *testing.T) {
 }
 
 func TestANodeWithoutSeedsThatRunHasNotJoined(t *testing.T) {
+	t.Parallel()
 	if err := Prepare(t, Options{Nodes: 2}).Start(0).WaitJoined(t.Context()); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("alone among two: %v", err)
 	}

@@ -12,6 +12,7 @@ import (
 )
 
 func TestANewNodeIsKnownToAllBeforeTheNextGossipRound(t *testing.T) {
+	t.Parallel()
 	const nodes, soon = 30, 50 * time.Millisecond
 	join := func(c *Cluster, i int) { c.Start(i, 0) }
 	invite := func(c *Cluster, i int) {
@@ -49,6 +50,7 @@ func TestANewNodeIsKnownToAllBeforeTheNextGossipRound(t *testing.T) {
 }
 
 func TestNodesThatStartOneByOneWithoutUDPBootstrapSoon(t *testing.T) {
+	t.Parallel()
 	all := span(0, 17)
 	for seed := range uint64(8) {
 		c := newCluster(t, Options{Nodes: len(all), Seed: seed})
@@ -63,6 +65,7 @@ func TestNodesThatStartOneByOneWithoutUDPBootstrapSoon(t *testing.T) {
 
 // A rolling restart stops the next node as soon as one is ready. An agent publishes its services while it joins.
 func TestAllHaveTheMetadataOfARestartedNodeSoonAfterItIsReady(t *testing.T) {
+	t.Parallel()
 	const soon = 550 * time.Millisecond // a simulated member has no handshake that brings the record, so it needs the broadcast twice
 	for _, nodes := range []int{3, 7, 40, 150} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {

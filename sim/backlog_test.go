@@ -53,6 +53,7 @@ func behindOneLink(t *testing.T, seed uint64) (*Cluster, []int) {
 }
 
 func TestABacklogDelaysNoOtherWriter(t *testing.T) {
+	t.Parallel()
 	for seed, size := range []int{300, 5000} {
 		c, all := behindOneLink(t, uint64(seed))
 		began, last := c.Now(), putMany(t, c, 5, 1_000_000/size, size)
@@ -68,6 +69,7 @@ func TestABacklogDelaysNoOtherWriter(t *testing.T) {
 }
 
 func TestAWriteBehindABacklogWaitsForItsTurn(t *testing.T) {
+	t.Parallel()
 	c, _ := behindOneLink(t, 1)
 	putMany(t, c, 5, 500, 500)
 	if took, lacking := confirmed(t, c, 5, "k", "1"); lacking != nil {
@@ -77,6 +79,7 @@ func TestAWriteBehindABacklogWaitsForItsTurn(t *testing.T) {
 
 // The limits are the times without a window, and a round trip for the packet train.
 func TestABurstOnAWideLinkDoesNotWaitForTheWindow(t *testing.T) {
+	t.Parallel()
 	const ms = time.Millisecond
 	for _, test := range []struct {
 		before, after, within time.Duration
@@ -91,6 +94,7 @@ func TestABurstOnAWideLinkDoesNotWaitForTheWindow(t *testing.T) {
 }
 
 func TestABurstFindsALongerRouteWithinAFewRoundTrips(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 8, 1)
 	c.SetNetwork(Network{Latency: 40 * time.Millisecond})
 	until(t, c, time.Second, "the burst has arrived", showKey(c, span(0, 8), putMany(t, c, 0, 200, 1000)))
@@ -98,6 +102,7 @@ func TestABurstFindsALongerRouteWithinAFewRoundTrips(t *testing.T) {
 
 // The limit is the time on a route that was always as long.
 func TestWritesAfterARestKnowALongerRoute(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(4) {
 		c := formed(t, 4, seed)
 		c.SetNetwork(Network{Latency: 160 * time.Millisecond})
@@ -117,6 +122,7 @@ func TestWritesAfterARestKnowALongerRoute(t *testing.T) {
 }
 
 func TestABacklogOnALongNarrowLinkDelaysNoOtherWriter(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, Options{Nodes: 6, Seed: 1, Network: Network{Latency: 20 * time.Millisecond}})
 	c.ShareLink(span(0, 6), Link{Bandwidth: 250_000, Queue: 4 * time.Second})
 	c.StartAll(0)
@@ -130,6 +136,7 @@ func TestABacklogOnALongNarrowLinkDelaysNoOtherWriter(t *testing.T) {
 }
 
 func TestUrgentWritesOvertakeALongBacklog(t *testing.T) {
+	t.Parallel()
 	c, all := behindOneLink(t, 1)
 	began, last := c.Now(), putMany(t, c, 5, 1000, 1000)
 	within := 4 * time.Second // members let the first one wait for the backlog
@@ -154,6 +161,7 @@ func TestUrgentWritesOvertakeALongBacklog(t *testing.T) {
 }
 
 func TestAPlainWriteBehindALongBacklogAgesNobody(t *testing.T) {
+	t.Parallel()
 	c, all := behindOneLink(t, 1)
 	putMany(t, c, 5, 500, 1000)
 	c.Run(time.Second / 2)
@@ -165,6 +173,7 @@ func TestAPlainWriteBehindALongBacklogAgesNobody(t *testing.T) {
 }
 
 func TestAWriteThatWaitsAtTheMembersOutlivesItsWriter(t *testing.T) {
+	t.Parallel()
 	c, _ := behindOneLink(t, 1)
 	putMany(t, c, 5, 1000, 1000)
 	c.Run(time.Second / 2)
@@ -177,6 +186,7 @@ func TestAWriteThatWaitsAtTheMembersOutlivesItsWriter(t *testing.T) {
 }
 
 func TestARevocationOvertakesABacklog(t *testing.T) {
+	t.Parallel()
 	c, all := behindOneLink(t, 1)
 	putMany(t, c, 5, 2000, 500)
 	putAndConfirm(c, 5, facts.InternalPrefix+"revoked", strings.Repeat("x", 3000))
@@ -184,6 +194,7 @@ func TestARevocationOvertakesABacklog(t *testing.T) {
 }
 
 func TestReplacedValuesOfABacklogAreSkipped(t *testing.T) {
+	t.Parallel()
 	c, all := behindOneLink(t, 1)
 	for range 500 {
 		putMany(t, c, 5, 1, 5000)
@@ -193,6 +204,7 @@ func TestReplacedValuesOfABacklogAreSkipped(t *testing.T) {
 }
 
 func TestABacklogWaitsOnlyForBandwidth(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		trouble func(*Cluster)
 		within  time.Duration
@@ -211,6 +223,7 @@ func TestABacklogWaitsOnlyForBandwidth(t *testing.T) {
 }
 
 func TestANodeThatLeavesSendsItsBacklogAtOnce(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 3, 1)
 	c.SetNetwork(Network{Latency: 40 * time.Millisecond})
 	last := putMany(t, c, 0, 200, 1000)
@@ -220,6 +233,7 @@ func TestANodeThatLeavesSendsItsBacklogAtOnce(t *testing.T) {
 
 // n0 misses the broadcasts of n1 while it gets the writes of n4 and n5, in small batches or in one long transfer.
 func TestASlowWriterKeepsNobodyFromSyncing(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{500, 300_000} {
 		c := formed(t, 6, 1)
 		for _, slow := range []int{4, 5} {
@@ -238,6 +252,7 @@ func TestASlowWriterKeepsNobodyFromSyncing(t *testing.T) {
 }
 
 func TestTheLastSurvivorHasNoBacklog(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 2, 1)
 	c.Kill(1)
 	putMany(t, c, 0, 20, 500) // nothing confirms these, so a drain becomes due
@@ -250,6 +265,7 @@ func TestTheLastSurvivorHasNoBacklog(t *testing.T) {
 
 func TestFewWritesGetAWarningUnderHeavyLoss(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const seeds, writes = 16, 150
 	warned := 0
 	for seed := range uint64(seeds) {

@@ -39,6 +39,7 @@ func (lab *limitedLab) othersHave(messages int) bool {
 // Those that have passed a message on have measured queues, which must not mislead them when they send.
 func TestSendersTakeTurnsOnLimitedLinks(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const size = 4 << 20
 	for _, c := range []struct {
 		nodes, mbit, slower int // the last node is so many times slower
@@ -67,7 +68,8 @@ func TestSendersTakeTurnsOnLimitedLinks(t *testing.T) {
 // Values that need a stream come at a steady pace. That is no slow link, and anti-entropy must go on: only it
 // tells a node that has restarted of the end of its former epoch.
 func TestSteadyLargeWritesDoNotHoldOffAntiEntropy(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for _, size := range []int{2000, 70_000} {
 		lab := sim.New(t, sim.Options{Nodes: 2, Seed: 1, KeepDisk: true})
 		must(t, done(lab.Node(0).Facts("").Put(t.Context(), "before", "1")))
@@ -85,6 +87,7 @@ func TestSteadyLargeWritesDoNotHoldOffAntiEntropy(t *testing.T) {
 
 // Equal shares must not make the fast half of a cluster wait for the uplinks of the slow one.
 func TestSlowHelpersGetSmallerShares(t *testing.T) {
+	t.Parallel()
 	const size, bandwidth, fast = 4 << 20, 2_500_000, 4
 	lab := newLimitedLab(t, 1, 2*fast, bandwidth, bandwidth)
 	for i := range fast {
@@ -103,6 +106,7 @@ func TestSlowHelpersGetSmallerShares(t *testing.T) {
 // Acks come unevenly when the links are full. A helper whose acks are quick must not get more than its uplink can pass on.
 func TestSeveralSendersAtOnceShareTheHelpersEvenly(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const size, bandwidth, senders = 4 << 20, 2_500_000, 3
 	lab := newLimitedLab(t, 1, 16, bandwidth, bandwidth)
 	for round := range 2 {
@@ -118,6 +122,7 @@ func TestSeveralSendersAtOnceShareTheHelpersEvenly(t *testing.T) {
 }
 
 func TestASlowReceiverDoesNotAskForWhatWaitsForItsLink(t *testing.T) {
+	t.Parallel()
 	const nodes = 12
 	for size, seconds := range map[int]int{1 << 20: 20, 4 << 20: 45} {
 		lab := newLimitedLab(t, 1, nodes, 0, size/seconds)
@@ -131,6 +136,7 @@ func TestASlowReceiverDoesNotAskForWhatWaitsForItsLink(t *testing.T) {
 // A delegate that cannot keep up sends late chunks all the time. They must not keep others from asking for the rest.
 func TestAnOverloadedMemberDelaysNoOtherForLong(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const nodes, size, messages, behindMax = 12, 500_000, 30, 6
 	for seed := uint64(7); seed < 10; seed++ {
 		lab := newLimitedLab(t, seed, nodes, 2_500_000, 50_000)
@@ -144,7 +150,8 @@ func TestAnOverloadedMemberDelaysNoOtherForLong(t *testing.T) {
 }
 
 func TestABurstOfFactsCrossesEachZoneOnce(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const nodes, facts, size = 24, 3000, 1000
 	var sent traffic
 	lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 1, Meddle: &sent, Network: sim.Network{Latency: 5 * time.Millisecond}})
@@ -164,6 +171,7 @@ func TestABurstOfFactsCrossesEachZoneOnce(t *testing.T) {
 }
 
 func TestLargeMessagesForFrozenMembersHoldUpNoSmallOne(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 4, Seed: 1})
 	lab.Pause(2)
 	lab.Pause(3)

@@ -28,6 +28,7 @@ func (c *traffic) Meddle(from, to int, p *core.Packet) sim.Fate {
 }
 
 func TestConnectionsShareALinkEvenly(t *testing.T) {
+	t.Parallel()
 	const size, bandwidth = 1 << 20, 1_250_000
 	lab := sim.New(t, sim.Options{Nodes: 4, Seed: 1, Timing: core.WAN()})
 	lab.SetLink(0, sim.Link{Bandwidth: bandwidth})
@@ -55,6 +56,7 @@ func (u uploads) Meddle(from, _ int, p *core.Packet) sim.Fate {
 }
 
 func TestAllMembersPassOnEqualSharesOfALargeBroadcast(t *testing.T) {
+	t.Parallel()
 	const nodes, size = 31, 1_950_000 // two chunks for each helper
 	sent := make(uploads, nodes)
 	lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 1, Meddle: sent, Timing: core.WAN(), Network: sim.Network{Latency: 5 * time.Millisecond}})
@@ -71,6 +73,7 @@ func TestAllMembersPassOnEqualSharesOfALargeBroadcast(t *testing.T) {
 
 func TestALargeBroadcastRunsAtTheSpeedOfTheLinks(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const nodes, size, bandwidth = 16, 4 << 20, 2_500_000
 	for last, most := range map[string]struct{ times, copies float64 }{"well": {1.6, 1.1}, "dead": {3, 1.3}, "slow": {3, 2}} {
 		t.Run(last, func(t *testing.T) {
@@ -109,6 +112,7 @@ func inZones(t testing.TB, lab *sim.Lab, zones int) {
 
 func TestTheSenderIsNoBottleneckOnSlowLinksOrInSmallZones(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for _, c := range []struct {
 		nodes, zones, size, mbit int
 		times, copies            float64
@@ -138,6 +142,7 @@ func TestTheSenderIsNoBottleneckOnSlowLinksOrInSmallZones(t *testing.T) {
 }
 
 func TestLargeMetadataCrossesEachZoneOnce(t *testing.T) {
+	t.Parallel()
 	const nodes, size = 30, 60_000
 	var sent traffic
 	lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 1, Meddle: &sent})
@@ -156,6 +161,7 @@ func TestLargeMetadataCrossesEachZoneOnce(t *testing.T) {
 
 // Members of both zones are cut off, and the sender dies meanwhile.
 func TestAMessageForOneZoneIsRepairedWithinIt(t *testing.T) {
+	t.Parallel()
 	const nodes, size = 12, 1 << 20
 	for seed := range uint64(5) {
 		var sent traffic
@@ -177,7 +183,8 @@ func TestAMessageForOneZoneIsRepairedWithinIt(t *testing.T) {
 }
 
 func TestABroadcastCrossesEachZoneOnce(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const nodes, size = 30, 1 << 20
 	var sent traffic
 	lab := sim.New(t, sim.Options{Nodes: nodes, Seed: 1, Meddle: &sent})
@@ -214,7 +221,8 @@ func TestABroadcastCrossesEachZoneOnce(t *testing.T) {
 }
 
 func TestANewNodeLoadsTheFactsFromItsOwnZone(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const nodes, facts, size = 9, 1000, 1000
 	for _, neighbors := range []string{"well", "silent", "slow"} {
 		var sent traffic
@@ -243,6 +251,7 @@ func TestANewNodeLoadsTheFactsFromItsOwnZone(t *testing.T) {
 }
 
 func TestABroadcastReachesMembersThatChangeTheirZone(t *testing.T) {
+	t.Parallel()
 	const nodes = 12
 	for seed := range uint64(20) {
 		lab := sim.New(t, sim.Options{Nodes: nodes, Seed: seed})
@@ -264,6 +273,7 @@ func TestABroadcastReachesMembersThatChangeTheirZone(t *testing.T) {
 }
 
 func TestAMessageForANamedMemberThatIsDeadWaitsForIt(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 4, Seed: 1})
 	got := 0
 	lab.Node(3).OnMessage(func(sim.Message) { got++ })
@@ -278,6 +288,7 @@ func TestAMessageForANamedMemberThatIsDeadWaitsForIt(t *testing.T) {
 }
 
 func TestAMessageForOneZoneGoesAroundACutToIt(t *testing.T) {
+	t.Parallel()
 	for zone, cut := range map[string][]int{"0": {2, 4}, "1": {1, 3, 5}} { // the first is the sender's own
 		for _, size := range []int{10, 1 << 20} {
 			lab := sim.New(t, sim.Options{Nodes: 6, Seed: 1})
@@ -296,6 +307,7 @@ func TestAMessageForOneZoneGoesAroundACutToIt(t *testing.T) {
 }
 
 func TestMessagesToAMemberFlowSoonAfterItsAbsence(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 1})
 	got := 0
 	lab.Node(4).OnMessage(func(sim.Message) { got++ })
@@ -318,6 +330,7 @@ func TestMessagesToAMemberFlowSoonAfterItsAbsence(t *testing.T) {
 
 // A relay may arrive before the contact has said what was published before the join.
 func TestANodeThatHasCrashedGetsNoOldMessageAgain(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(20) {
 		lab := sim.New(t, sim.Options{Nodes: 6, Seed: seed, KeepDisk: true, Network: sim.Network{Latency: 2 * time.Millisecond, Jitter: time.Millisecond}})
 		old, again := uint64(0), 0

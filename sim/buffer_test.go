@@ -39,6 +39,7 @@ func callInTurn(c *Cluster, node, calls int, payload []byte) {
 
 func TestSendersWaitWhenMoreIsUnderWayThanMembersKeep(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for _, tt := range []struct{ nodes, origins, size, calls, bandwidth int }{
 		{6, 3, 20_000, 150, 1e6}, {8, 8, 500_000, 6, 5e6}, {10, 10, 250_000, 8, 20e6},
 	} {
@@ -57,6 +58,7 @@ func TestSendersWaitWhenMoreIsUnderWayThanMembersKeep(t *testing.T) {
 // The budget does not pay for those chunks, although the link is idle by then.
 func TestTheLastMemberGetsItsLastChunksAfterAnOverload(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const nodes, calls = 8, 6
 	for _, seed := range []uint64{301, 401} {
 		c := seededSmallBuffers(t, nodes, seed)
@@ -69,7 +71,8 @@ func TestTheLastMemberGetsItsLastChunksAfterAnOverload(t *testing.T) {
 }
 
 func TestMembersWithoutRoomDoNotWaitForEachOther(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	c := smallBuffers(t, 6)
 	c.ShareLink(span(0, 6), Link{Bandwidth: 20e6, Queue: 400 * time.Millisecond})
 	for i := range 6 {
@@ -79,7 +82,8 @@ func TestMembersWithoutRoomDoNotWaitForEachOther(t *testing.T) {
 }
 
 func TestAFewSlowMembersDoNotFillTheSendBuffer(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for _, slow := range []int{1, 2} {
 		c := smallBuffers(t, 5*slow)
 		c.ShareLink(span(0, 4*slow), Link{Bandwidth: slow * 1e6, Queue: 400 * time.Millisecond})
@@ -90,7 +94,8 @@ func TestAFewSlowMembersDoNotFillTheSendBuffer(t *testing.T) {
 }
 
 func TestASilentMemberHoldsBackNoLargeMessageOnAWideLink(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	c := formed(t, 6, 1)
 	c.Run(15 * time.Second)
 	for n := range uint64(15) {
@@ -106,7 +111,8 @@ func TestASilentMemberHoldsBackNoLargeMessageOnAWideLink(t *testing.T) {
 }
 
 func TestASlowMemberDoesNotFillItsLinkWithAnswersToPulls(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	c := smallBuffers(t, 5)
 	c.ShareLink(span(0, 4), Link{Bandwidth: 1_500_000, Queue: 400 * time.Millisecond})
 	c.ShareLink([]int{4}, Link{Bandwidth: 50_000, Queue: 400 * time.Millisecond})
@@ -119,7 +125,8 @@ func TestASlowMemberDoesNotFillItsLinkWithAnswersToPulls(t *testing.T) {
 }
 
 func TestLostAcksHoldBackNoLargeMessageOnALongRoute(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	c, all := formed(t, 3, 1), span(0, 3)
 	c.Run(15 * time.Second)
 	c.SetPath(all, all, Path{Delay: 300 * time.Millisecond})
@@ -135,7 +142,8 @@ func TestLostAcksHoldBackNoLargeMessageOnALongRoute(t *testing.T) {
 
 // The others need 100 s for these messages, and the slow member 25 minutes.
 func TestAMemberBehindANarrowLinkDoesNotSetThePace(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for seed := range uint64(8) {
 		c := formed(t, 5, seed)
 		c.ShareLink(span(0, 4), Link{Bandwidth: 1e6, Queue: 400 * time.Millisecond})
@@ -146,7 +154,8 @@ func TestAMemberBehindANarrowLinkDoesNotSetThePace(t *testing.T) {
 }
 
 func TestAMemberBehindANarrowLinkGetsABurstOfLargeMessages(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for seed, size := range []int{500_000, 3_000_000} {
 		c, count := formed(t, 5, uint64(seed)), 6_000_000/size
 		c.ShareLink(span(4, 5), Link{Bandwidth: 40_000})

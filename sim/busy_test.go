@@ -14,6 +14,7 @@ import (
 // they did not wait for its denial.
 func TestANodeThatAllJoinIsNotHeldDeadForBeingBusy(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const nodes, each, rush = 100, 50 * time.Millisecond, 30 * time.Second
 	for _, seed := range []uint64{3, 16} {
 		c := newCluster(t, Options{Nodes: nodes, Seed: seed})
@@ -33,6 +34,7 @@ func TestANodeThatAllJoinIsNotHeldDeadForBeingBusy(t *testing.T) {
 // A few nodes have a slow processor, while the others process packets without delay.
 func TestANodeWithASlowProcessorIsNotHeldDead(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for _, tt := range []struct {
 		nodes, slow int
 		each        time.Duration

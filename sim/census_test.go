@@ -35,6 +35,7 @@ func during(lab *sim.Lab, d, every time.Duration, nodes []int, check func(*sim.N
 }
 
 func TestNoHeadCountMakesTheCatalogStale(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 7, Seed: 1})
 	lab.Advance(10 * time.Second)
 	lab.Cut(sim.Span(0, 2), sim.Span(2, 7))
@@ -72,7 +73,8 @@ func importAt(t *testing.T, n *sim.Node) {
 var megabit = sim.Link{Bandwidth: 125_000, Queue: 200 * time.Millisecond}
 
 func TestASlowWriterAgesNobodyElse(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for seed := range uint64(3) {
 		lab := sim.New(t, sim.Options{Nodes: 5, Seed: seed})
 		lab.Advance(10 * time.Second)
@@ -90,7 +92,8 @@ func TestASlowWriterAgesNobodyElse(t *testing.T) {
 }
 
 func TestASlowReaderSaysThatItIsBehind(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 6, Seed: 1})
 	lab.Advance(10 * time.Second)
 	lab.SetLink(4, megabit)
@@ -107,7 +110,8 @@ func TestASlowReaderSaysThatItIsBehind(t *testing.T) {
 
 // No node has a seed that still runs, and the longer partition outlasts all that member tables keep.
 func TestAPartitionHealsAfterItsSidesHaveRetiredEachOther(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	timing := forgetfulLAN()
 	timing.LeftRetention = 30 * time.Minute
 	for _, lasts := range []time.Duration{15 * time.Minute, time.Hour} {
@@ -145,7 +149,8 @@ func TestAPartitionHealsAfterItsSidesHaveRetiredEachOther(t *testing.T) {
 
 // Half of the hosts vanish each hour. New ones come after a minute, or only after the lost ones have ceased to count.
 func TestASpotFleetNeedsNoOperator(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const size = 6
 	lab := sim.Prepare(t, sim.Options{Nodes: size + size/2**spotHours, Seed: 3, Timing: forgetfulLAN()})
 	drawn, made := rand.New(rand.NewPCG(3, 4)), 0
@@ -202,7 +207,8 @@ func TestASpotFleetNeedsNoOperator(t *testing.T) {
 
 // A node that does not know the sender of a ping yet says nothing of its data, and so does not count as sure of it.
 func TestRestartedNodesDoNotTakeEachOtherForSure(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for seed := range uint64(60) {
 		lab := sim.New(t, sim.Options{Nodes: 5, Seed: seed})
 		lab.Advance(2 * time.Second)
@@ -221,6 +227,7 @@ func TestRestartedNodesDoNotTakeEachOtherForSure(t *testing.T) {
 }
 
 func TestASeedThatNeverAnswersKeepsTombstonesOnlyForAWhile(t *testing.T) {
+	t.Parallel()
 	lab := sim.Prepare(t, sim.Options{Nodes: 2, Seed: 1, Timing: forgetfulLAN()})
 	n := lab.Start(0, 1)
 	must(t, done(n.Facts("").Put(t.Context(), "k", "v")))
@@ -234,7 +241,8 @@ func TestASeedThatNeverAnswersKeepsTombstonesOnlyForAWhile(t *testing.T) {
 }
 
 func TestANodeThatWasCutOffRetiresNobodyEarly(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for _, apart := range []time.Duration{time.Second, 8 * time.Second, 90 * time.Second} { // alive, suspect, dead
 		lab := sim.New(t, sim.Options{Nodes: 7, Seed: 1, Timing: forgetfulLAN()})
 		lab.Advance(10 * time.Second)

@@ -33,6 +33,7 @@ func churnKeys(t *testing.T, lab *sim.Lab, batch int) {
 }
 
 func TestADeadMemberHoldsBackOnlyWhatItHasNotSeen(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 1, KeepDisk: true})
 	must(t, done(lab.Node(0).Facts("").Put(t.Context(), "0001/00000", "old")))
 	lab.Advance(10 * time.Second)
@@ -61,6 +62,7 @@ func TestADeadMemberHoldsBackOnlyWhatItHasNotSeen(t *testing.T) {
 }
 
 func TestExpiredValuesGoWithinAMinuteWhoeverIsDead(t *testing.T) {
+	t.Parallel()
 	for dead := range 3 {
 		lab := sim.New(t, sim.Options{Nodes: 3, Seed: 2})
 		lab.Advance(10 * time.Second)
@@ -77,6 +79,7 @@ func TestExpiredValuesGoWithinAMinuteWhoeverIsDead(t *testing.T) {
 }
 
 func TestExpiredValuesGoWithoutAQuorum(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 2, KeepDisk: true})
 	must(t, done(lab.Node(0).Facts("").Put(t.Context(), "a", "b")))
 	lab.Advance(time.Minute)
@@ -96,6 +99,7 @@ func TestExpiredValuesGoWithoutAQuorum(t *testing.T) {
 }
 
 func TestCleanupGoesOnAfterAScaleIn(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 10, Seed: 3})
 	lab.Advance(10 * time.Second)
 	for i := 2; i < 10; i++ {
@@ -112,7 +116,8 @@ func TestCleanupGoesOnAfterAScaleIn(t *testing.T) {
 
 // One host is lost each day, so some member is always dead. Every second one dies as it starts.
 func TestDeletionsDoNotAddUpInAFleetThatLosesHosts(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const steady, days, simulatedDay = 3, 20, 10 * time.Minute
 	timing := core.LAN()
 	timing.DeadRetention = 3 * simulatedDay
@@ -134,6 +139,7 @@ func TestDeletionsDoNotAddUpInAFleetThatLosesHosts(t *testing.T) {
 
 // One host is cut off for so long that it retires all others, and ends their leases.
 func TestAHostThatReturnsEndsNoLeaseOfALiveMember(t *testing.T) {
+	t.Parallel()
 	timing := core.LAN()
 	timing.ForgetDeadAfter = 5 * time.Minute
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 5, Timing: timing})
@@ -155,6 +161,7 @@ func TestAHostThatReturnsEndsNoLeaseOfALiveMember(t *testing.T) {
 
 // Two hosts are cut off and confirm writes to each other. Both are forgotten, and only one returns.
 func TestForgettingAWriterLosesNoWrite(t *testing.T) {
+	t.Parallel()
 	timing := core.LAN()
 	timing.DeadRetention = 2 * time.Minute
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 5, KeepDisk: true, Timing: timing})

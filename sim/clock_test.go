@@ -14,6 +14,7 @@ import (
 // whatever the drift. Waking it a nanosecond earlier would cause an endless loop of useless
 // wake-ups.
 func TestClockIsReadAtTheFirstTime(t *testing.T) {
+	t.Parallel()
 	for _, drift := range []int64{0, 1, -1, 500, -500, 333_333, -499_999, million} {
 		k := clock{since: 1_000, reads: 77, drift: drift}
 		for _, reading := range []member.Time{78, 79, 1_000, 999_999_999, 1 << 50} {
@@ -34,6 +35,7 @@ func TestClockIsReadAtTheFirstTime(t *testing.T) {
 // A stream that breaks while its sender is frozen must not wake the sender. A frozen clock stands
 // still, so the search for the next wake-up time used to loop forever.
 func TestFrozenNodeHearsOfABrokenStreamWhenItResumes(t *testing.T) {
+	t.Parallel()
 	failed := 0
 	c := newCluster(t, Options{Nodes: 2, Seed: 1, Observe: func(_ int, _ time.Duration, e *core.Event) {
 		if e.Kind == effect.JoinFailed {
@@ -62,6 +64,7 @@ func paused(n *int) func(int, time.Duration, *core.Event) {
 }
 
 func TestSuspendedNodeSeesNoTimePass(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name   string
 		freeze func(*Cluster)
@@ -86,6 +89,7 @@ func TestSuspendedNodeSeesNoTimePass(t *testing.T) {
 }
 
 func TestJumpOfAClockIsNoticedAndDriftIsNot(t *testing.T) {
+	t.Parallel()
 	noticed := 0
 	c := newCluster(t, Options{Nodes: 5, Seed: 1, Observe: paused(&noticed)})
 	c.StartAll(0)
@@ -105,6 +109,7 @@ func TestJumpOfAClockIsNoticedAndDriftIsNot(t *testing.T) {
 // A node that moved is found again, and what was sealed for it does not reach
 // the node that took its address.
 func TestMoveAndRollback(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 6, 1)
 	old := c.Addr(4)
 	c.Kill(4)
@@ -132,6 +137,7 @@ func TestMoveAndRollback(t *testing.T) {
 }
 
 func TestWrongClocksLeaveNoMemberWithoutProbes(t *testing.T) {
+	t.Parallel()
 	const nodes = 15
 	var longest time.Duration
 	probed := make(map[member.NodeID]time.Duration)

@@ -44,6 +44,7 @@ func span(from, to int) []int {
 }
 
 func TestIdleClusterSendsTwoPacketsANodeAndSecond(t *testing.T) {
+	t.Parallel()
 	for _, n := range []int{8, 32, 100} {
 		c := formed(t, n, 1)
 		c.Run(20 * time.Second)
@@ -65,6 +66,7 @@ func TestIdleClusterSendsTwoPacketsANodeAndSecond(t *testing.T) {
 }
 
 func TestCrashIsNoticedAndRestartIsWelcome(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 32, 1)
 	c.Kill(7)
 	until(t, c, 15*time.Second, "dead everywhere", func() bool { return c.All(member.Dead, 7) })
@@ -76,6 +78,7 @@ func TestCrashIsNoticedAndRestartIsWelcome(t *testing.T) {
 }
 
 func TestLeaveIsSeenByAllWithoutADeath(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 32, 1)
 	in := &core.Leave{}
 	c.Step(7, in)
@@ -98,6 +101,7 @@ func TestLeaveIsSeenByAllWithoutADeath(t *testing.T) {
 }
 
 func TestFactReachesAllWithinAFewRounds(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 100, 1)
 	put := &core.Put{Key: "colour", Value: []byte("red")}
 	c.Step(3, put)
@@ -117,6 +121,7 @@ func TestFactReachesAllWithinAFewRounds(t *testing.T) {
 // A frozen node that resumes declares no other member dead, and the others soon list it as alive
 // again.
 func TestPausedNodeAccusesNobody(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 32, 1)
 	c.Pause(5)
 	c.Run(2 * time.Minute)
@@ -133,6 +138,7 @@ func TestPausedNodeAccusesNobody(t *testing.T) {
 }
 
 func TestOneWayCutsKillNobody(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 16, 1)
 	c.Cut([]int{3}, []int{4})
 	c.Cut([]int{5}, []int{6, 7})
@@ -143,6 +149,7 @@ func TestOneWayCutsKillNobody(t *testing.T) {
 }
 
 func TestStreamLaneCarriesWhatIsLarge(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 8, 1)
 	put := &core.Put{Key: "blob", Value: make([]byte, 60_000)}
 	c.Step(0, put)
@@ -160,6 +167,7 @@ func TestStreamLaneCarriesWhatIsLarge(t *testing.T) {
 }
 
 func TestOptionsAreChecked(t *testing.T) {
+	t.Parallel()
 	for _, opts := range []Options{{Nodes: -1}, {Nodes: 70_000}, {Timing: core.Timing{Fanout: 3}}} {
 		if _, err := NewCluster(opts); err == nil {
 			t.Errorf("NewCluster(%+v) succeeded", opts)

@@ -60,7 +60,8 @@ func patient(t *testing.T, nodes int) *Cluster {
 }
 
 func TestAConfirmedWriteIsShownByAllDespiteLoss(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for _, nodes := range []int{1, 2, 5, 40} {
 		c := formed(t, nodes, 1)
 		lossy := DefaultNetwork()
@@ -76,7 +77,8 @@ func TestAConfirmedWriteIsShownByAllDespiteLoss(t *testing.T) {
 }
 
 func TestOneFrozenMemberDelaysOneWrite(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for _, nodes := range []int{3, 40} { // without and with delegates
 		c := patient(t, nodes)
 		confirmed(t, c, 0, "k", "before")
@@ -103,6 +105,7 @@ func TestOneFrozenMemberDelaysOneWrite(t *testing.T) {
 }
 
 func TestNoWriteWaitsForASuspectOrADeadMember(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 5, 1)
 	c.Pause(4)
 	until(t, c, 10*time.Second, "a suspicion", func() bool { return c.StateOf(0, 4) == member.Suspect })
@@ -116,6 +119,7 @@ func TestNoWriteWaitsForASuspectOrADeadMember(t *testing.T) {
 }
 
 func TestTheWaitIsLongerOnSlowLinks(t *testing.T) {
+	t.Parallel()
 	slow := DefaultNetwork()
 	slow.Latency = 600 * time.Millisecond
 	c := newCluster(t, Options{Nodes: 3, Seed: 1, Timing: core.WAN(), Network: slow})
@@ -128,7 +132,8 @@ func TestTheWaitIsLongerOnSlowLinks(t *testing.T) {
 
 // The wait covers a member that has just joined, and writes for which no broadcast had room.
 func TestAConfirmationCoversAllEarlierWrites(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	c := newCluster(t, Options{Nodes: 4, Seed: 1})
 	for i := range 3 {
 		c.Start(i, 0)
@@ -153,6 +158,7 @@ func TestAConfirmationCoversAllEarlierWrites(t *testing.T) {
 }
 
 func TestTheNextMemberOverridesAConfirmedWriteWhateverItsClock(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 4, Seed: 1})
 	for i := range 4 {
 		l.cluster.Skew(i, time.Duration(i)*-2*time.Second)
@@ -191,6 +197,7 @@ func TestTheNextMemberOverridesAConfirmedWriteWhateverItsClock(t *testing.T) {
 
 func TestAConfirmedWriteCostsAtMostTwiceAPlainOne(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const writes = 10
 	c := newCluster(t, Options{Nodes: 1000, Seed: 1})
 	c.StartAll(0)

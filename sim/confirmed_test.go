@@ -27,6 +27,7 @@ func forbidDoubts(t *testing.T, l *Lab, healthy func(observer, subject int) bool
 // Small clusters are the hardest case, since they have few witnesses.
 func TestNobodyIsDoubtedInAnHourOfLoss(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for _, nodes := range []int{2, 3, 4, 10} {
 		l := New(t, Options{Nodes: nodes, Seed: 1})
 		forbidDoubts(t, l, func(_, _ int) bool { return true })
@@ -40,6 +41,7 @@ func TestNobodyIsDoubtedInAnHourOfLoss(t *testing.T) {
 // After a partition each side hears from the other that its own members are dead.
 func TestNobodyIsDoubtedOnItsOwnSideOfAPartition(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for seed := range uint64(24) {
 		lasts := []time.Duration{8 * time.Second, 90 * time.Second}[seed%2]
 		l := New(t, Options{Nodes: 20, Seed: seed / 2})
@@ -53,6 +55,7 @@ func TestNobodyIsDoubtedOnItsOwnSideOfAPartition(t *testing.T) {
 }
 
 func TestEventsTellOfOverdueMetadata(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 4, Seed: 1})
 	l.Advance(10 * time.Second)
 	var told []string
@@ -74,6 +77,7 @@ func TestEventsTellOfOverdueMetadata(t *testing.T) {
 }
 
 func TestASilentHostIsConfirmedByAll(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(10) {
 		l := New(t, Options{Nodes: 10, Seed: seed})
 		l.Advance(10*time.Second + time.Duration(seed)*100*time.Millisecond)

@@ -39,6 +39,7 @@ func awaitJoin(t *testing.T, c *Cluster, i, contact int) {
 }
 
 func TestALoneNodeDeniesNoKeyOfAMemberThatHasJoinedIt(t *testing.T) {
+	t.Parallel()
 	for keys := range 2 {
 		c := distantNodes(t)
 		startSide(c, span(0, 2), keys)
@@ -52,6 +53,7 @@ func TestALoneNodeDeniesNoKeyOfAMemberThatHasJoinedIt(t *testing.T) {
 }
 
 func TestAJoinWithinTheClusterBringsTheKeysOfTheContact(t *testing.T) {
+	t.Parallel()
 	c := distantNodes(t)
 	startSide(c, span(0, 2), 1)
 	c.Start(2)
@@ -69,6 +71,7 @@ func TestAJoinWithinTheClusterBringsTheKeysOfTheContact(t *testing.T) {
 
 // In the state Syncing, a crash of both would leave the node waiting for an operator.
 func TestItsOwnWritesAreNoHalfSyncForANewNode(t *testing.T) {
+	t.Parallel()
 	c := distantNodes(t)
 	c.Start(1, 0)
 	c.putKey(1, "own")
@@ -84,6 +87,7 @@ func TestItsOwnWritesAreNoHalfSyncForANewNode(t *testing.T) {
 }
 
 func TestARestartedNodePrefersItsPeerToALoneNodeThatAnswersFirst(t *testing.T) {
+	t.Parallel()
 	c := distantNodes(t)
 	startSide(c, span(0, 2), 1)
 	c.Kill(1)
@@ -102,6 +106,7 @@ func TestARestartedNodePrefersItsPeerToALoneNodeThatAnswersFirst(t *testing.T) {
 }
 
 func TestSilentSeedsAreAskedAgainBeforeALateBootstrap(t *testing.T) {
+	t.Parallel()
 	c := distantNodes(t)
 	c.CutBoth([]int{0}, span(1, 3))
 	c.Start(1, 0)
@@ -134,6 +139,7 @@ func joinAContactThatIsAhead(t *testing.T, meanwhile func(*Cluster)) *Cluster {
 }
 
 func TestTheFetchAfterAJoinWithinTheClusterEnds(t *testing.T) {
+	t.Parallel()
 	for _, isCut := range []bool{false, true} {
 		c := joinAContactThatIsAhead(t, func(*Cluster) {})
 		if isCut {
@@ -147,5 +153,6 @@ func TestTheFetchAfterAJoinWithinTheClusterEnds(t *testing.T) {
 }
 
 func TestABackgroundJoinDoesNotCancelTheFetchOfAnExplicitOne(t *testing.T) {
+	t.Parallel()
 	joinAContactThatIsAhead(t, func(c *Cluster) { c.Step(0, &core.Join{Addrs: []netip.AddrPort{c.Addr(2)}}) })
 }

@@ -68,6 +68,7 @@ func share[T any](sorted []T, hundredths int) T { return sorted[len(sorted)*hund
 // A node can estimate the RTT between any two other members, although it has only measured its own
 // RTT to them.
 func TestANodeGuessesTheRoundTripsOfOthers(t *testing.T) {
+	t.Parallel()
 	c := worldwide(50)
 	c.Run(10 * time.Minute)
 	g := guessesOf(c)

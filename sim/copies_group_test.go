@@ -84,6 +84,7 @@ func (c *commits) measure(span time.Duration) time.Duration {
 const lanLatency = 250 * time.Microsecond
 
 func TestConcurrentClientsShareOneSync(t *testing.T) {
+	t.Parallel()
 	for _, clients := range []int{4, 16, 64} {
 		c := newCommits(t, lanLatency)
 		c.startClients(clients, time.Second)
@@ -96,6 +97,7 @@ func TestConcurrentClientsShareOneSync(t *testing.T) {
 }
 
 func TestARequestToSaveSharesThePacketOfItsWrite(t *testing.T) {
+	t.Parallel()
 	c := newCommits(t, lanLatency)
 	c.startClients(1, time.Second)
 	c.measure(100 * time.Millisecond)
@@ -105,6 +107,7 @@ func TestARequestToSaveSharesThePacketOfItsWrite(t *testing.T) {
 }
 
 func TestTheLastClientOfAGroupIsAsFastAsBefore(t *testing.T) {
+	t.Parallel()
 	c := newCommits(t, lanLatency)
 	c.startClients(1, time.Second)
 	before := c.measure(50 * time.Millisecond)
@@ -116,6 +119,7 @@ func TestTheLastClientOfAGroupIsAsFastAsBefore(t *testing.T) {
 }
 
 func TestADefaultWriteDoesNotWaitForAGroup(t *testing.T) {
+	t.Parallel()
 	c := newCommits(t, lanLatency)
 	confirm := func() (took time.Duration) {
 		began := c.Now()
@@ -143,6 +147,7 @@ func (c *commits) arrive(gap time.Duration, write func()) {
 }
 
 func TestWritesThatFollowNoAnswersAreRarelyHeld(t *testing.T) {
+	t.Parallel()
 	for _, latency := range []time.Duration{lanLatency, 5 * time.Millisecond, 40 * time.Millisecond} {
 		mean := func(released bool) time.Duration {
 			c := newCommits(t, latency)

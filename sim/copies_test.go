@@ -72,6 +72,7 @@ func requireDisks(t *testing.T, lab *sim.Lab, members, want int) {
 }
 
 func TestOnlyAsManyMembersSaveAsCopiesNeed(t *testing.T) {
+	t.Parallel()
 	lab, requests := labWithCopies(t, 10, true)
 	must(t, done(lab.Node(0).Facts("").Put(t.Context(), "default", "x")))
 	_, err := lab.Node(0).Facts("").Confirm(t.Context())
@@ -90,6 +91,7 @@ func TestOnlyAsManyMembersSaveAsCopiesNeed(t *testing.T) {
 }
 
 func TestAnotherMemberStandsInForADiskThatHangs(t *testing.T) {
+	t.Parallel()
 	lab, requests := labWithCopies(t, 5, true)
 	requireDisks(t, lab, 2, 2)
 	hung := requests.holder()
@@ -105,6 +107,7 @@ func TestAnotherMemberStandsInForADiskThatHangs(t *testing.T) {
 }
 
 func TestAWaitFailsIfItNeedsADiskThatHangs(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ hung, members int }{{2, 0}, {2, 3}, {0, 1}, {0, 2}} {
 		lab, _ := labWithCopies(t, 3, true)
 		lab.HangDisk(c.hung)
@@ -118,6 +121,7 @@ func TestAWaitFailsIfItNeedsADiskThatHangs(t *testing.T) {
 }
 
 func TestLostRequestsAndAnswersAreRepeatedFromTheBudget(t *testing.T) {
+	t.Parallel()
 	lab, requests := labWithCopies(t, 3, true)
 	spent := func() uint64 { return lab.MachineOf(0).Congestion(core.Time(lab.Now())).Spent }
 	before := spent()
@@ -129,6 +133,7 @@ func TestLostRequestsAndAnswersAreRepeatedFromTheBudget(t *testing.T) {
 }
 
 func TestMembersWithoutDisksAreAskedOnce(t *testing.T) {
+	t.Parallel()
 	lab, requests := labWithCopies(t, 5, false)
 	for _, members := range []int{2, 3, 0, 0, 4} {
 		requireDisks(t, lab, members, 0)
@@ -140,6 +145,7 @@ func TestMembersWithoutDisksAreAskedOnce(t *testing.T) {
 }
 
 func TestADiskCountsOnlyUntilItsMemberRestarts(t *testing.T) {
+	t.Parallel()
 	lab, _ := labWithCopies(t, 3, true)
 	n := lab.Node(0)
 	dot, err := n.Facts("").Put(t.Context(), "key", "x")
@@ -157,6 +163,7 @@ func TestADiskCountsOnlyUntilItsMemberRestarts(t *testing.T) {
 }
 
 func TestAnAbandonedWaitSendsNothingMore(t *testing.T) {
+	t.Parallel()
 	lab, requests := labWithCopies(t, 3, true)
 	requests.lose = map[wire.Type]int{wire.TypeSaved: 1000}
 	if _, err := replicate(t, lab, 3); !errors.Is(err, context.DeadlineExceeded) {
@@ -171,6 +178,7 @@ func TestAnAbandonedWaitSendsNothingMore(t *testing.T) {
 
 // In a large cluster a writer's broadcasts go directly to few members, so they do not test the paths to the others.
 func TestRequestsToSaveGoAroundBlockedUDP(t *testing.T) {
+	t.Parallel()
 	for _, link := range [][2]int{{0, 1}, {1, 0}, {0, 2}, {2, 0}} {
 		lab, _ := labWithCopies(t, 60, true)
 		lab.SetLinkFault(link[:1], link[1:], sim.LinkFault{NoUDP: true})
@@ -186,6 +194,7 @@ func TestRequestsToSaveGoAroundBlockedUDP(t *testing.T) {
 }
 
 func TestOneCopyDoesNotWaitForTheNetwork(t *testing.T) {
+	t.Parallel()
 	lab, _ := labWithCopies(t, 3, true)
 	lab.Pause(1)
 	lab.Pause(2)
@@ -202,6 +211,7 @@ func TestOneCopyDoesNotWaitForTheNetwork(t *testing.T) {
 }
 
 func TestAMemberThatIsReachedOnlyThroughOthersConfirmsItsDisk(t *testing.T) {
+	t.Parallel()
 	writer, holder := []int{0}, []int{4}
 	for name, block := range map[string]func(*sim.Lab){
 		"both ways":     func(lab *sim.Lab) { lab.Cut(writer, holder) },

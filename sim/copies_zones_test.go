@@ -19,6 +19,7 @@ func labInZones(t *testing.T, zones string) (*sim.Lab, *saveRequests) {
 }
 
 func TestCopiesGoToDifferentZones(t *testing.T) {
+	t.Parallel()
 	for _, zones := range []string{"aaaaaabc", "abcaaaaa", "aaabbbcc"} {
 		for copies := 2; copies <= 4; copies++ {
 			lab, requests := labInZones(t, zones)
@@ -35,6 +36,7 @@ func TestCopiesGoToDifferentZones(t *testing.T) {
 }
 
 func TestCopiesWaitForAFarZone(t *testing.T) {
+	t.Parallel()
 	lab, requests := labInZones(t, "aaaaaaab")
 	far := sim.Path{Delay: 100 * time.Millisecond}
 	lab.SetPath(sim.Span(0, 7), []int{7}, far)
@@ -49,6 +51,7 @@ func TestCopiesWaitForAFarZone(t *testing.T) {
 }
 
 func TestCopiesDoWithoutAZoneWhileItIsDown(t *testing.T) {
+	t.Parallel()
 	lab, requests := labInZones(t, "aaabbbbb")
 	lab.Cut(sim.Span(0, 3), sim.Span(3, 8))
 	began := lab.Now()

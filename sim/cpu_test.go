@@ -9,6 +9,7 @@ import (
 )
 
 func TestNodesTakeTurnsOnSharedProcessors(t *testing.T) {
+	t.Parallel()
 	const ms = time.Millisecond
 	p := &postman{tally: tally{t: t}, node: 2}
 	c := newCluster(t, Options{Nodes: 3, Seed: 1, Watch: p, Network: Network{Latency: ms}})
@@ -30,6 +31,7 @@ func TestNodesTakeTurnsOnSharedProcessors(t *testing.T) {
 }
 
 func TestNoPacketIsLostWhenAQuotaEnds(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 5, 1)
 	c.ShareCPU([]int{4}, CPU{Cores: 0.0001})
 	c.Run(3 * time.Second)
@@ -44,6 +46,7 @@ func TestNoPacketIsLostWhenAQuotaEnds(t *testing.T) {
 }
 
 func TestASharedLinkCarriesThePacketsOfAllItsNodes(t *testing.T) {
+	t.Parallel()
 	const ms = time.Millisecond
 	p := &postman{tally: tally{t: t}, node: 2}
 	c := newCluster(t, Options{Nodes: 3, Seed: 1, Watch: p, Network: Network{Latency: ms}})
@@ -63,6 +66,7 @@ func TestASharedLinkCarriesThePacketsOfAllItsNodes(t *testing.T) {
 }
 
 func TestATimerThatWasArmedTwiceTakesOneTurn(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 2, 1)
 	c.ShareCPU([]int{0}, CPU{Cores: 1})
 	n := c.nodes[0]

@@ -44,6 +44,7 @@ func countEvents(n *Node, kind EventKind) int {
 }
 
 func TestCrashedMembersAreNeverHeld(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(10) {
 		l := New(t, Options{Nodes: 6, Seed: seed, Network: hostsRefuse()})
 		l.Advance(10 * time.Second)
@@ -64,7 +65,8 @@ func TestCrashedMembersAreNeverHeld(t *testing.T) {
 
 // A quarter of the hosts are silent, as in a power cut, and then come back without their nodes.
 func TestACrashIsProvenAfterTheVerdict(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for seed := range uint64(3) {
 		l := New(t, Options{Nodes: 40, Seed: seed})
 		l.Advance(10 * time.Second)
@@ -81,6 +83,7 @@ func TestACrashIsProvenAfterTheVerdict(t *testing.T) {
 }
 
 func TestTheLastMemberProvesCrashesAlone(t *testing.T) {
+	t.Parallel()
 	for _, nodes := range []int{2, 3, 6} {
 		l := New(t, Options{Nodes: nodes, Seed: 1, Network: hostsRefuse()})
 		l.Advance(10 * time.Second)
@@ -95,6 +98,7 @@ type meddleFunc func(from, to int, p *core.Packet) Fate
 func (f meddleFunc) Meddle(from, to int, p *core.Packet) Fate { return f(from, to, p) }
 
 func TestAMemberThatMissedTheProofFindsItOut(t *testing.T) {
+	t.Parallel()
 	deaf := true
 	l := New(t, Options{Nodes: 6, Seed: 1, Network: hostsRefuse(), Meddle: meddleFunc(func(from, to int, p *core.Packet) Fate {
 		return Fate{Lost: deaf && (from == 0 && to == 5 || to == 0 && carries(p, wire.TypeRefusal))}
@@ -123,6 +127,7 @@ func carries(p *core.Packet, want wire.Type) bool {
 
 // The firewall of one member refuses its streams to the far side of a partition.
 func TestTheRefusalsOfOneMemberProveNothing(t *testing.T) {
+	t.Parallel()
 	cut := false
 	l := New(t, Options{Nodes: 8, Seed: 1, Meddle: meddleFunc(func(from, to int, _ *core.Packet) Fate {
 		across := cut && (from < 4) != (to < 4)
@@ -136,6 +141,7 @@ func TestTheRefusalsOfOneMemberProveNothing(t *testing.T) {
 
 // A firewall that rejects cannot be told from a crash, until the members have come back once.
 func TestARejectingFirewallMisleadsOnce(t *testing.T) {
+	t.Parallel()
 	cut := false
 	l := New(t, Options{Nodes: 8, Seed: 1, Meddle: meddleFunc(func(from, to int, _ *core.Packet) Fate {
 		return Fate{Refused: cut && (from < 4) != (to < 4)}

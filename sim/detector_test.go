@@ -28,7 +28,8 @@ func onStreams(t *testing.T, nodes int, seed uint64) *Cluster {
 }
 
 func TestBlockedUDPIsFoundAsQuicklyAfterAFloodAsBefore(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	all := span(0, 5)
 	for seed := range uint64(3) {
 		for _, senders := range [][]int{all, {1}} {
@@ -46,6 +47,7 @@ func TestBlockedUDPIsFoundAsQuicklyAfterAFloodAsBefore(t *testing.T) {
 
 // The larger cluster counts as forming, so its probes open no connections.
 func TestTheFirstMessageWithoutUDPDoesNotWait(t *testing.T) {
+	t.Parallel()
 	for _, nodes := range []int{5, 24} {
 		c, all := newCluster(t, Options{Nodes: nodes, Seed: 1, Timing: core.WAN()}), span(0, nodes)
 		c.SetLinkFault(all, all, LinkFault{NoUDP: true})
@@ -58,6 +60,7 @@ func TestTheFirstMessageWithoutUDPDoesNotWait(t *testing.T) {
 }
 
 func TestDatagramsLeaveTheStreamsWhenUDPIsBack(t *testing.T) {
+	t.Parallel()
 	c := onStreams(t, 6, 1)
 	every(c, 200*time.Millisecond, func(n int) { call(c, n%6, 200, 0) })
 	c.Run(5 * time.Second)
@@ -71,7 +74,8 @@ func TestDatagramsLeaveTheStreamsWhenUDPIsBack(t *testing.T) {
 }
 
 func TestASilentHostIsNoticedEarlyInAFlood(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for _, tt := range []struct {
 		nodes, size int
 		within      time.Duration
@@ -92,6 +96,7 @@ func TestASilentHostIsNoticedEarlyInAFlood(t *testing.T) {
 // The link loses nine packets in ten before any node has measured a queue.
 func TestASuspectThatIsHeardOutlivesASuddenFlood(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for seed := range uint64(24) {
 		c := formed(t, 3, seed)
 		c.Run(10*time.Second + time.Duration(seed)*137*time.Millisecond)
@@ -105,6 +110,7 @@ func TestASuspectThatIsHeardOutlivesASuddenFlood(t *testing.T) {
 }
 
 func TestAFewSurvivorsDropAllSilentHostsTogether(t *testing.T) {
+	t.Parallel()
 	const nodes = 30
 	for left := 1; left <= 3; left++ {
 		c, lost := formed(t, nodes, 1), span(left, nodes)
@@ -120,7 +126,8 @@ func TestAFewSurvivorsDropAllSilentHostsTogether(t *testing.T) {
 
 // The cuts end before, during and after its roll call.
 func TestANodeThatWasCutOffKillsNobodyOnItsReturn(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const nodes = 16
 	for _, seconds := range []int{20, 48, 55, 80} {
 		c := formed(t, nodes, uint64(seconds))
@@ -140,7 +147,8 @@ func TestANodeThatWasCutOffKillsNobodyOnItsReturn(t *testing.T) {
 
 // Agents stop offering the instances of a suspect.
 func TestWithoutUDPNeitherLossNorAFullLinkMakesASuspect(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for name, trouble := range map[string]func(*Cluster){
 		"loss":      func(c *Cluster) { c.SetNetwork(Network{Latency: time.Millisecond, Loss: 0.3}) },
 		"full link": func(c *Cluster) { overfill(c, 3, 4000) },
@@ -184,7 +192,8 @@ func crowd(t *testing.T, first, nodes int, fault LinkFault) *Cluster {
 }
 
 func TestASilentHostIsNoticedWhileACrowdJoins(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for _, fault := range []LinkFault{{}, {NoUDP: true}} {
 		c := crowd(t, 10, 70, fault)
 		c.Run(2 * time.Second)
@@ -194,6 +203,7 @@ func TestASilentHostIsNoticedWhileACrowdJoins(t *testing.T) {
 
 func TestACrowdWithoutCPUTimeKillsNobody(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for _, fault := range []LinkFault{{}, {NoUDP: true}} {
 		c := crowd(t, 10, 100, fault)
 		c.ShareCPU(span(0, 100), CPU{Cores: 0.3})
@@ -206,6 +216,7 @@ func TestACrowdWithoutCPUTimeKillsNobody(t *testing.T) {
 
 // Each node runs for a moment and is then throttled, as under a CPU quota. The longest stall counts as a pause.
 func TestASilentHostIsNoticedAmongThrottledMembers(t *testing.T) {
+	t.Parallel()
 	const nodes, ms = 6, time.Millisecond
 	for _, stall := range []time.Duration{300 * ms, 700 * ms, 1500 * ms} {
 		c := formed(t, nodes, 1)
@@ -222,7 +233,8 @@ func TestASilentHostIsNoticedAmongThrottledMembers(t *testing.T) {
 }
 
 func TestWithoutUDPLargeMessagesHideNoSilentHost(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for _, nodes := range []int{5, 12} {
 		c := onStreams(t, nodes, 1)
 		overfill(c, 3, 30_000)
@@ -235,7 +247,8 @@ func TestWithoutUDPLargeMessagesHideNoSilentHost(t *testing.T) {
 }
 
 func TestASmallGroupSeesAllAliveSoonAfterALongCut(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const few, nodes = 3, 30
 	for _, seconds := range []int{33, 44, 55, 62} {
 		c := formed(t, nodes, uint64(seconds))
@@ -247,6 +260,7 @@ func TestASmallGroupSeesAllAliveSoonAfterALongCut(t *testing.T) {
 }
 
 func TestDataPassesAPathWithoutUDPAndLargePackets(t *testing.T) {
+	t.Parallel()
 	all := span(0, 4)
 	for name, prepare := range map[string]func() *Cluster{
 		"idle": func() *Cluster { return formed(t, len(all), 1) },

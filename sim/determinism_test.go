@@ -37,6 +37,7 @@ func eventful(t *testing.T, seed uint64) uint64 {
 }
 
 func TestSameSeedSameRun(t *testing.T) {
+	t.Parallel()
 	if a, b := eventful(t, 7), eventful(t, 7); a != b {
 		t.Errorf("the same seed gave two hashes: %x, %x", a, b)
 	}
@@ -68,6 +69,7 @@ var rewrite = flag.Bool("rewrite", false, "write the hashes of this build to tes
 // file.
 func TestSameHashInEveryProcessAndBuild(t *testing.T) {
 	testsize.Slow(t)
+	t.Parallel()
 	const golden = "testdata/hashes.txt"
 	var got strings.Builder
 	for seed := range 3 {

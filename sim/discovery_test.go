@@ -22,6 +22,7 @@ func failures(n *Node) (all []Event) {
 // Half of a cluster is cut off for three minutes. Each side lists the other's members as dead, but
 // discovery keeps showing them with their metadata.
 func TestACutEmptiesNoCatalogue(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 16, Seed: 1})
 	n, far := l.Node(0), l.Node(12)
 	set(t, far, "service", "db")
@@ -56,6 +57,7 @@ func TestACutEmptiesNoCatalogue(t *testing.T) {
 // Deaths in a partition are no flaps: otherwise a hash ring that has kept the members would drop them
 // when they return.
 func TestMembersStayInDiscoveryOverRepeatedPartitions(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 8, Seed: 1})
 	seen := l.Node(0).Discovery()
 	for round := range 3 {
@@ -71,6 +73,7 @@ func TestMembersStayInDiscoveryOverRepeatedPartitions(t *testing.T) {
 
 // Half of a cluster dies for good. Discovery drops these members only after ten minutes.
 func TestAPartitionSuspectedIsBelievedInTheEnd(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 8, Seed: 1})
 	for i := range 4 {
 		l.Kill(4 + i)
@@ -89,6 +92,7 @@ func TestAPartitionSuspectedIsBelievedInTheEnd(t *testing.T) {
 
 // Single deaths, even one after another, do not count as a mass failure.
 func TestFewFailuresHoldNobody(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 9, Seed: 1})
 	seen := l.Node(0).Discovery()
 	for i := range 4 {
@@ -107,6 +111,7 @@ func TestFewFailuresHoldNobody(t *testing.T) {
 // A link that fails for 20 s and works for 20 s makes a member flap. Programs that read discovery
 // see it leave once, and return when it has been stable for a while.
 func TestAFlappingMemberReturnsOnce(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 12, Seed: 1})
 	n, flapping := l.Node(0), l.Node(5)
 	changes, found := 0, true
@@ -143,6 +148,7 @@ func TestAFlappingMemberReturnsOnce(t *testing.T) {
 // Two of six members crash, and others take their names: discovery
 // lists six members, none of them held, and no cut is suspected.
 func TestReplacedMembersAreNotMissing(t *testing.T) {
+	t.Parallel()
 	l := Prepare(t, Options{Nodes: 8, Seed: 1})
 	for i := range 6 {
 		l.Start(i)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestFactsOutliveTheWholeClusterOnlyOnDisks(t *testing.T) {
+	t.Parallel()
 	for _, keep := range []bool{false, true} {
 		lab := sim.New(t, sim.Options{Nodes: 3, KeepDisk: keep})
 		if _, err := lab.Node(0).Facts("app").Put(t.Context(), "mode", "dark"); err != nil {
@@ -36,6 +37,7 @@ func TestFactsOutliveTheWholeClusterOnlyOnDisks(t *testing.T) {
 }
 
 func TestAHungDiskKeepsOnlyWhatItHadBefore(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 1, KeepDisk: true})
 	put := func(key string) { must(t, done(lab.Node(0).Facts("").Put(t.Context(), key, "x"))) }
 	survives := func(key string) bool {

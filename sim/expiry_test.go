@@ -8,6 +8,7 @@ import (
 // A node that is frozen or slow hides an expired value late. Its readers do not see it meanwhile,
 // and an update does not start from it.
 func TestLateNodesShowNoExpiredValue(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 3, Seed: 1})
 	if _, err := l.Node(0).Facts("").On(Terms{TTL: 2 * time.Second}).Put(t.Context(), "k", "v"); err != nil {
 		t.Fatal(err)
@@ -35,6 +36,7 @@ func TestLateNodesShowNoExpiredValue(t *testing.T) {
 }
 
 func TestAnElementStaysUntilItsLastAdditionEnds(t *testing.T) {
+	t.Parallel()
 	hour, minute, leased := Terms{TTL: time.Hour}, Terms{TTL: time.Minute}, Terms{Lease: true}
 	for _, terms := range [][2]Terms{{leased, leased}, {{}, leased}, {hour, leased}, {leased, minute}, {{}, minute}, {hour, minute}} {
 		lab := New(t, Options{Nodes: 3, Seed: 1})

@@ -28,6 +28,7 @@ func story(t *testing.T, n *Node, nameOrID string) []string {
 }
 
 func TestADeathIsExplainedFromTheFirstDoubt(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 5, Seed: 1})
 	if steps := story(t, l.Node(0), "n4"); len(steps) > 0 {
 		t.Errorf("steps %v for a member that was never suspected, want none", steps)
@@ -52,6 +53,7 @@ func TestADeathIsExplainedFromTheFirstDoubt(t *testing.T) {
 // Steps that repeat are kept as one. Otherwise late answers would push out all other steps on
 // lossy links.
 func TestRepeatedStepsAreKeptAsOne(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 3, Seed: 1, Network: Network{Latency: time.Millisecond, Loss: 0.2}})
 	l.Advance(10 * time.Minute)
 	x, err := l.Node(0).Explain("n1")
@@ -72,6 +74,7 @@ func TestRepeatedStepsAreKeptAsOne(t *testing.T) {
 // The disk of n7 hangs: n7 answers every probe and fails every request. Reports from three users
 // are enough for its witnesses to list it as degraded. No node declares it dead.
 func TestAGrayFailureIsSeenByThoseWhoUseIt(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 12, Seed: 1})
 	gray := l.Node(7)
 	degraded := func() (seen []int) {

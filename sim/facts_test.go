@@ -39,6 +39,7 @@ func everywhere(lab *sim.Lab, see func(sim.Facts) string, want string) {
 }
 
 func TestACounterLosesNothing(t *testing.T) {
+	t.Parallel()
 	lab := apart(t, 1)
 	for i := range lab.Len() {
 		hits := lab.Node(i).Facts("").Counter("hits")
@@ -59,6 +60,7 @@ func TestACounterLosesNothing(t *testing.T) {
 // A node that starts from an old disk with an old clock may reuse an epoch in which it has already
 // added to a counter, without knowing that.
 func TestACounterLosesNothingToAnOldDisk(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 1})
 	value := func(f sim.Facts) string { return fmt.Sprint(f.Counter("hits").Value()) }
 	must(t, done(lab.Node(2).Facts("").Counter("hits").Add(t.Context(), 5)))
@@ -74,6 +76,7 @@ func TestACounterLosesNothingToAnOldDisk(t *testing.T) {
 
 // Removing an element from a set removes the additions that the node has seen.
 func TestInASetTheAdditionSurvives(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 10, Seed: 2})
 	set := func(i int) sim.Set { return lab.Node(i).Facts("app").Set("tags") }
 	see := func(f sim.Facts) string {
@@ -99,6 +102,7 @@ func TestInASetTheAdditionSurvives(t *testing.T) {
 }
 
 func TestARegisterShowsItsConflicts(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 10, Seed: 3})
 	register := func(i int) sim.Register { return lab.Node(i).Facts("").Register("owner") }
 	see := func(f sim.Facts) string {
@@ -130,6 +134,7 @@ func TestARegisterShowsItsConflicts(t *testing.T) {
 }
 
 func TestFactsOfASimulatedNodeAreHandledWhileTimePasses(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 4})
 	facts := lab.Node(0).Facts("")
 	_, err := facts.Put(t.Context(), "mode", "dark")
@@ -159,6 +164,7 @@ func TestFactsOfASimulatedNodeAreHandledWhileTimePasses(t *testing.T) {
 
 // Values with a lifetime end at all nodes, without another write.
 func TestFactsEndOnTheirTerms(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 5})
 	facts := lab.Node(4).Facts("")
 	_, err := facts.On(sim.Terms{TTL: 10 * time.Second}).Put(t.Context(), "brief", "x")
@@ -193,7 +199,8 @@ func TestFactsEndOnTheirTerms(t *testing.T) {
 // A register and an element of a set are rewritten many times while a node is cut off. While the
 // node catches up, it shows the old values until it has all the new ones.
 func TestANodeThatCatchesUpShowsNoGap(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 3, Network: sim.Network{Latency: 50 * time.Millisecond}})
 	lab.Advance(5 * time.Second)
 	writer, reader := lab.Node(0).Facts("app"), lab.Node(4).Facts("app")
@@ -233,6 +240,7 @@ func TestANodeThatCatchesUpShowsNoGap(t *testing.T) {
 
 // A large value and the deletion of the one before it arrive together, however they travel.
 func TestALargeRegisterIsNeverEmpty(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 1, Network: sim.Network{Latency: 50 * time.Millisecond}})
 	lab.Advance(5 * time.Second)
 	register := func(i int) sim.Register { return lab.Node(i).Facts("").Register("page") }
@@ -253,6 +261,7 @@ func TestALargeRegisterIsNeverEmpty(t *testing.T) {
 
 // Older values that a register keeps count towards its limit, but the same value always fits.
 func TestARegisterHasOneLimit(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 2, Seed: 1})
 	page := lab.Node(0).Facts("").Register("page")
 	for range 2 {

@@ -27,6 +27,7 @@ func slowSource(t *testing.T, facts int) *sim.Lab {
 }
 
 func TestHalfASyncNeverCounts(t *testing.T) {
+	t.Parallel()
 	const facts = 400
 	lab := slowSource(t, facts)
 	lab.Start(1, 0)
@@ -45,6 +46,7 @@ func TestHalfASyncNeverCounts(t *testing.T) {
 
 // A node that was started earlier than the cluster, or with a clock that is behind, has the older founding and none of the data.
 func TestAnOlderFounderLoadsFromTheClusterThatItJoins(t *testing.T) {
+	t.Parallel()
 	const facts = 400
 	lab := sim.Prepare(t, sim.Options{Nodes: 2, Seed: 1})
 	lab.Cut([]int{0}, []int{1})
@@ -71,6 +73,7 @@ func TestAnOlderFounderLoadsFromTheClusterThatItJoins(t *testing.T) {
 }
 
 func TestNewNodesDoNotLoadFromEachOtherWhileTheirSourceIsSlow(t *testing.T) {
+	t.Parallel()
 	lab := sim.Prepare(t, sim.Options{Nodes: 3, Seed: 1})
 	source := lab.Start(0)
 	source.OnLoading(false, nil, func(error) {})
@@ -98,6 +101,7 @@ func TestNewNodesDoNotLoadFromEachOtherWhileTheirSourceIsSlow(t *testing.T) {
 }
 
 func TestWaitReadyWaitsForASilentSeed(t *testing.T) {
+	t.Parallel()
 	lab := sim.Prepare(t, sim.Options{Nodes: 4, Seed: 1})
 	first := lab.Start(0, 1)
 	must(t, lab.Start(1, 0).WaitReady(t.Context()))

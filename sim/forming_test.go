@@ -14,10 +14,11 @@ import (
 // All nodes start at once, and then write metadata, as agents do with the results of health checks.
 // So no two views are equal for long, and yet a crash must not stay unnoticed.
 func TestACrashInTheFirstSeconds(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const n, writes = 32, 20 // a second
 	for _, after := range []time.Duration{0, 3 * time.Second} {
-		for seed := range testsize.Pick[uint64](1, 1, 5) {
+		for seed := range uint64(5) {
 			c := newCluster(t, Options{Nodes: n, Seed: seed, Network: DefaultNetwork()})
 			count := 0
 			var write func()
@@ -41,7 +42,8 @@ func TestACrashInTheFirstSeconds(t *testing.T) {
 
 // The contact sends each node those that join after it, so that they need not ask each other.
 func TestARushOfJoins(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const n = 250
 	for _, contactDies := range []bool{false, true} {
 		c := newCluster(t, Options{Nodes: n, Seed: 1})
@@ -71,6 +73,7 @@ func TestARushOfJoins(t *testing.T) {
 // With metadata the views take several batches, which the later members have to follow.
 func TestARushOfJoinsWithLargeViews(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const n = 150
 	c := newCluster(t, Options{Nodes: n, Seed: 1})
 	for i := range n {
@@ -92,6 +95,7 @@ func TestARushOfJoinsWithLargeViews(t *testing.T) {
 // After a long rush, silence is no evidence for a while. A refused stream is.
 func TestAProcessThatEndsAfterARushIsKnownAtOnce(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const n = 150
 	network := DefaultNetwork()
 	network.Refuse = true
@@ -110,7 +114,8 @@ func TestAProcessThatEndsAfterARushIsKnownAtOnce(t *testing.T) {
 
 // All members are late for a moment, while they still take the cluster for forming. Then a process ends.
 func TestACrashAfterAStallInAYoungCluster(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const first, n = 40, 64
 	for seed := range uint64(3) {
 		c := newCluster(t, Options{Nodes: n, Seed: seed, Network: hostsRefuse()})
@@ -141,6 +146,7 @@ func seedShare(c *Cluster) float64 {
 
 func TestASeedSendsATenthOfAColdStartAtMost(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const spread = 2 * time.Second
 	c := newCluster(t, Options{Nodes: 1000, Seed: 1})
 	c.StartAll(spread)
@@ -166,7 +172,8 @@ func loadedCluster(t *testing.T, first, n int) *Cluster {
 }
 
 func TestABusySeedRefersJoinersToLoadedMembers(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const first, n, view = 20, 40, 2_000_000
 	c := loadedCluster(t, first, n)
 	before := c.Sent(0).FrameBytes
@@ -180,7 +187,8 @@ func TestABusySeedRefersJoinersToLoadedMembers(t *testing.T) {
 }
 
 func TestAJoinerTakesOneLargeViewOfFive(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const first, view = 10, 2_000_000
 	c := loadedCluster(t, first, first+1)
 	before := c.Stats().FrameBytes
@@ -194,7 +202,8 @@ func TestAJoinerTakesOneLargeViewOfFive(t *testing.T) {
 
 // Each node asks three seeds, which refer it to different newcomers. So these pass members on in circles.
 func TestARushOfJoinsThroughThreeSeedsEnds(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const n = 200
 	c := newCluster(t, Options{Nodes: n, Seed: 1})
 	c.Start(0, 1, 2)

@@ -49,7 +49,8 @@ func writeAll(t *testing.T, lab *sim.Lab) (spread func() bool) {
 }
 
 func TestDataTakesWhicheverPathWorks(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	host, others := []int{2}, []int{0, 1, 3, 4}
 	for _, tt := range []struct {
 		name    string
@@ -102,6 +103,7 @@ func TestDataTakesWhicheverPathWorks(t *testing.T) {
 }
 
 func TestAnIdleClusterNamesAFirewall(t *testing.T) {
+	t.Parallel()
 	for _, fault := range []sim.LinkFault{{NoUDP: true}, {TCP: sim.TCPDropped}, {TCP: sim.TCPRefused}} {
 		lab := sim.New(t, sim.Options{Nodes: 12, Seed: 2})
 		lab.Advance(40 * time.Second)
@@ -113,6 +115,7 @@ func TestAnIdleClusterNamesAFirewall(t *testing.T) {
 }
 
 func TestATunnelCarriesLargeValuesUnderLoss(t *testing.T) {
+	t.Parallel()
 	network := sim.Network{Latency: 5 * time.Millisecond, Jitter: 5 * time.Millisecond, Loss: 0.1, Duplicate: 0.05}
 	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 3})
 	lab.SetNetwork(network)
@@ -123,6 +126,7 @@ func TestATunnelCarriesLargeValuesUnderLoss(t *testing.T) {
 
 func TestNodesStayCurrentUnderSteadyWrites(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for name, network := range map[string]sim.Network{
 		"quiet": sim.DefaultNetwork(),
 		"far":   {Latency: 50 * time.Millisecond, Jitter: 20 * time.Millisecond},
@@ -146,6 +150,7 @@ func TestNodesStayCurrentUnderSteadyWrites(t *testing.T) {
 }
 
 func TestARollingRestartIsNoProblem(t *testing.T) {
+	t.Parallel()
 	network := sim.DefaultNetwork()
 	network.Refuse = true
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 5, KeepDisk: true})
@@ -171,7 +176,8 @@ func TestARollingRestartIsNoProblem(t *testing.T) {
 }
 
 func TestOnlyTheLargerSideOfAPartitionIsCurrent(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for _, small := range []int{1, 2, 3} {
 		lab := sim.New(t, sim.Options{Nodes: 6, Seed: 6})
 		lab.Advance(10 * time.Second)
@@ -196,6 +202,7 @@ func TestOnlyTheLargerSideOfAPartitionIsCurrent(t *testing.T) {
 }
 
 func TestALoneNodeIsCurrentIfItsPeersHaveLeftOrCrashed(t *testing.T) {
+	t.Parallel()
 	network := sim.DefaultNetwork()
 	network.Refuse = true
 	lab := sim.New(t, sim.Options{Nodes: 4, Seed: 7})
@@ -213,6 +220,7 @@ func TestALoneNodeIsCurrentIfItsPeersHaveLeftOrCrashed(t *testing.T) {
 }
 
 func TestAgeCountsFromTheQuestionAndNotFromTheAnswer(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 8})
 	lab.Advance(10 * time.Second)
 	lab.Pause(0)
@@ -226,6 +234,7 @@ func TestAgeCountsFromTheQuestionAndNotFromTheAnswer(t *testing.T) {
 }
 
 func TestANodeThatStartsInAPartitionDoesNotKnowItsAge(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 9, KeepDisk: true})
 	lab.Advance(10 * time.Second)
 	lab.Cut([]int{0}, []int{1, 2})
@@ -241,6 +250,7 @@ func TestANodeThatStartsInAPartitionDoesNotKnowItsAge(t *testing.T) {
 
 // No datagram above 700 bytes and no stream leaves the writer, so nothing can carry its large value.
 func TestAWriteThatOnlyItsWriterHasAgesNobodyElse(t *testing.T) {
+	t.Parallel()
 	writes := map[string]func(*sim.Node) error{
 		"metadata": func(n *sim.Node) error { return n.SetMeta(t.Context(), "tags", make([]byte, 2000)) },
 		"fact": func(n *sim.Node) error {
@@ -284,6 +294,7 @@ func TestAWriteThatOnlyItsWriterHasAgesNobodyElse(t *testing.T) {
 }
 
 func TestNodesThatRestartTogetherInAPartitionAreNotCurrent(t *testing.T) {
+	t.Parallel()
 	for _, waited := range []time.Duration{0, 5 * time.Minute} { // before and after the others were declared dead
 		lab := sim.New(t, sim.Options{Nodes: 5, Seed: 11})
 		lab.Advance(10 * time.Second)
@@ -314,6 +325,7 @@ func TestNodesThatRestartTogetherInAPartitionAreNotCurrent(t *testing.T) {
 }
 
 func TestANodeThatReturnsToAShrunkenClusterIsCurrent(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 8, Seed: 12})
 	lab.Advance(10 * time.Second)
 	lab.Kill(0)
@@ -331,7 +343,8 @@ func TestANodeThatReturnsToAShrunkenClusterIsCurrent(t *testing.T) {
 }
 
 func TestTheSmallerSideIsCurrentOnlyWhenItHasCaughtUp(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	seeds := []uint64{36, 69, 95, 107, 108} // the larger side's accusations have made a node miss its own side with these
 	for seed := range uint64(20) {
 		seeds = append(seeds, seed)
@@ -358,6 +371,7 @@ func TestTheSmallerSideIsCurrentOnlyWhenItHasCaughtUp(t *testing.T) {
 
 // The blocked node keeps a stream open, on which the pings of the other one are answered.
 func TestTCPThatIsBlockedOneWayStaysNamed(t *testing.T) {
+	t.Parallel()
 	for _, fault := range []sim.TCPFault{sim.TCPRefused, sim.TCPDropped} {
 		lab := sim.New(t, sim.Options{Nodes: 2, Seed: 13})
 		lab.Advance(10 * time.Second)
@@ -377,6 +391,7 @@ func TestTCPThatIsBlockedOneWayStaysNamed(t *testing.T) {
 
 func TestTheSmallerSideFindsOutSoon(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for _, size := range [][2]int{{2, 5}, {3, 6}, {3, 26}} {
 		for seed := range uint64(5) {
 			small, all := size[0], size[1]
@@ -400,6 +415,7 @@ func TestTheSmallerSideFindsOutSoon(t *testing.T) {
 }
 
 func TestTheLastSurvivorIsCurrentWithinSeconds(t *testing.T) {
+	t.Parallel()
 	network := sim.DefaultNetwork()
 	network.Refuse = true
 	for nodes := 2; nodes <= 4; nodes++ {

@@ -14,6 +14,7 @@ import (
 )
 
 func TestTheOrderOfASlowWriterAgesNobodyElse(t *testing.T) {
+	t.Parallel()
 	for _, versions := range []int{1, 4} { // later ones replace values that are still on their way
 		lab := sim.New(t, sim.Options{Nodes: 5, Seed: 1})
 		lab.Advance(10 * time.Second)
@@ -49,6 +50,7 @@ func (l *largeOnlyTo) Meddle(_, to int, p *core.Packet) sim.Fate {
 
 // n5 dies when all members show its later write, and only n4 has the earlier one.
 func TestAGapOfADeadWriterCountsWhileAMemberCanFillIt(t *testing.T) {
+	t.Parallel()
 	for _, isFirstWrite := range []bool{false, true} {
 		large := &largeOnlyTo{to: 4}
 		lab := sim.New(t, sim.Options{Nodes: 6, Seed: 1, Meddle: large})
@@ -87,6 +89,7 @@ func TestAGapOfADeadWriterCountsWhileAMemberCanFillIt(t *testing.T) {
 
 // The first source dies. The next one lacks one of its writes, which a third member has.
 func TestANewMemberIsBehindWhileAMemberHasWhatItsDeadSourceNamed(t *testing.T) {
+	t.Parallel()
 	large := &largeOnlyTo{to: 1}
 	lab := sim.Prepare(t, sim.Options{Nodes: 6, Seed: 1, Meddle: large})
 	lab.Start(0)

@@ -69,6 +69,7 @@ func (o *offering) goodput(origins []int, d time.Duration) float64 {
 // Clients offer three times what would fit a link without any headers, for longer than it takes to learn a delay.
 func TestALastingOverloadLeavesMostOfALinkToMessages(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for _, c := range []struct {
 		nodes, origins, kbit int
 		least                float64
@@ -89,7 +90,8 @@ func TestALastingOverloadLeavesMostOfALinkToMessages(t *testing.T) {
 }
 
 func TestABusyOriginLeavesTheOthersTheirShare(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	o, modest := newOffering(t, 6), span(1, 6)
 	o.ShareLink(span(0, 6), Link{Bandwidth: 384 * 125, Queue: 500 * time.Millisecond})
 	o.offer(modest, 5)
@@ -101,6 +103,7 @@ func TestABusyOriginLeavesTheOthersTheirShare(t *testing.T) {
 }
 
 func TestMessagesSoonPassALongerRouteAtFullSpeed(t *testing.T) {
+	t.Parallel()
 	for _, trip := range []time.Duration{120 * time.Millisecond, 300 * time.Millisecond} {
 		o := newOffering(t, 6)
 		o.offer([]int{0}, 50)
@@ -116,6 +119,7 @@ func TestMessagesSoonPassALongerRouteAtFullSpeed(t *testing.T) {
 // At first the link loses nine packets in ten, and the few acks are for pieces that were given up long before.
 func TestASuddenFloodIsNoticed(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for seed := range uint64(16) {
 		c := formed(t, 6, seed)
 		c.ShareLink(span(0, 6), Link{Bandwidth: 192 * 125, Queue: 500 * time.Millisecond})
@@ -132,7 +136,8 @@ func TestASuddenFloodIsNoticed(t *testing.T) {
 }
 
 func TestTheWindowOpensAgainDespiteJitterAndLoss(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	o, poor := newOffering(t, 8), Network{Latency: 20 * time.Millisecond, Jitter: 50 * time.Millisecond, Loss: 0.2}
 	o.SetNetwork(poor)
 	o.Run(time.Minute)
@@ -149,6 +154,7 @@ func TestTheWindowOpensAgainDespiteJitterAndLoss(t *testing.T) {
 }
 
 func TestQueriesKeepNoPublisherWaiting(t *testing.T) {
+	t.Parallel()
 	o := newOffering(t, 6)
 	o.offer([]int{0}, 2)
 	every(o.Cluster, 500*time.Millisecond, func(int) { o.Step(0, &core.Ask{Topic: "q", Timeout: 5 * time.Second}) })
@@ -162,6 +168,7 @@ func TestQueriesKeepNoPublisherWaiting(t *testing.T) {
 // The client waits for each answer, and would write five times or more what the link carries.
 func TestAWriterOfLargeValuesFollowsItsLink(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for seed := range uint64(4) {
 		followLink(t, seed)
 	}
@@ -188,6 +195,7 @@ func followLink(t *testing.T, seed uint64) {
 }
 
 func TestALongerRouteWithLossSlowsNoMessageAndHidesNoSilentHost(t *testing.T) {
+	t.Parallel()
 	o := newOffering(t, 4)
 	o.offer([]int{0}, 40)
 	o.SetNetwork(Network{Latency: 200 * time.Millisecond, Jitter: 40 * time.Millisecond, Loss: 0.02})
@@ -201,6 +209,7 @@ func TestALongerRouteWithLossSlowsNoMessageAndHidesNoSilentHost(t *testing.T) {
 // Calls with deadlines offer three times what a link carries.
 func TestAnAcceptedMessageArrives(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const bandwidth = 32_000
 	for _, tt := range []struct {
 		nodes, origins, size int
@@ -232,7 +241,8 @@ func call(c *Cluster, node, size int, timeout time.Duration) {
 
 // The narrow link needs minutes for the burst, and members keep a message for one.
 func TestABurstOfLargeMessagesWaitsOnlyForANarrowLink(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const calls = 30
 	for _, tt := range []struct {
 		nodes, origins, size, bandwidth int
@@ -253,6 +263,7 @@ func TestABurstOfLargeMessagesWaitsOnlyForANarrowLink(t *testing.T) {
 // The link stays narrow, so no handshake is quick.
 func TestUDPIsBlockedAfterAFloodOnANarrowLink(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for seed := range uint64(3) {
 		c, all := formed(t, 5, seed), span(0, 5)
 		c.Run(10 * time.Second)
@@ -276,6 +287,7 @@ func TestUDPIsBlockedAfterAFloodOnANarrowLink(t *testing.T) {
 }
 
 func TestLargeMessagesDoNotWaitOnAWideLink(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 3, 1)
 	c.SetNetwork(Network{Latency: 75 * time.Millisecond})
 	c.ShareLink(span(0, 3), Link{Bandwidth: 100 << 20})
@@ -292,7 +304,8 @@ func TestLargeMessagesDoNotWaitOnAWideLink(t *testing.T) {
 
 // Each burst is accepted before the link narrows, and then needs it for longer than messages are usually kept.
 func TestNoMessageExpiresOnItsWay(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for name, tt := range map[string]struct {
 		nodes, origins, calls, size, bandwidth int
 		noUDP                                  bool
@@ -319,7 +332,8 @@ func TestNoMessageExpiresOnItsWay(t *testing.T) {
 }
 
 func TestCallsThatWaitAreNotAllAcceptedWhenUDPIsBlocked(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	c, all := formed(t, 5, 1), span(0, 5)
 	c.Run(10 * time.Second)
 	c.ShareLink(all, Link{Bandwidth: 62_500, Queue: 400 * time.Millisecond})
@@ -344,7 +358,8 @@ func (f *frameLoss) Meddle(_, to int, p *core.Packet) Fate {
 }
 
 func TestABurstOutlastsTheLossOfItsFirstFrames(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	loss := new(frameLoss)
 	c := newCluster(t, Options{Nodes: 2, Seed: 14, Meddle: loss})
 	c.StartAll(0)
@@ -360,6 +375,7 @@ func TestABurstOutlastsTheLossOfItsFirstFrames(t *testing.T) {
 }
 
 func TestALostChunkIsSoonRepeatedWithoutUDP(t *testing.T) {
+	t.Parallel()
 	loss, both := new(frameLoss), span(0, 2)
 	c := newCluster(t, Options{Nodes: 2, Seed: 1, Meddle: loss})
 	c.StartAll(0)
@@ -373,7 +389,8 @@ func TestALostChunkIsSoonRepeatedWithoutUDP(t *testing.T) {
 }
 
 func TestALostChunkIsRepairedWhileAnOverloadLasts(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	loss, got := new(frameLoss), 0
 	c := newCluster(t, Options{Nodes: 3, Seed: 1, Meddle: loss, Observe: func(_ int, _ time.Duration, e *core.Event) {
 		if e.Kind == effect.MessageReceived && e.Key == "large" {
@@ -393,7 +410,8 @@ func TestALostChunkIsRepairedWhileAnOverloadLasts(t *testing.T) {
 }
 
 func TestASilentHostIsNoticedBehindABacklogOfLargeMessages(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for seed := range uint64(3) {
 		c := formed(t, 5, seed)
 		c.Run(10 * time.Second)
@@ -406,6 +424,7 @@ func TestASilentHostIsNoticedBehindABacklogOfLargeMessages(t *testing.T) {
 }
 
 func TestBroadcastOfASimulatedNodeWaitsForAFullLink(t *testing.T) {
+	t.Parallel()
 	lab, waited := New(t, Options{Nodes: 3, Seed: 1}), time.Duration(0)
 	lab.cluster.ShareLink(span(0, 3), Link{Bandwidth: 32_000, Queue: 300 * time.Millisecond})
 	for range 300 {
@@ -423,6 +442,7 @@ func TestBroadcastOfASimulatedNodeWaitsForAFullLink(t *testing.T) {
 }
 
 func TestASurgeLetsADatagramOfMessagesPassHoweverTheCallsAreSpaced(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 4, 1)
 	c.Run(20 * time.Second)
 	c.SetNetwork(Network{Latency: time.Second})
@@ -437,7 +457,8 @@ func TestASurgeLetsADatagramOfMessagesPassHoweverTheCallsAreSpaced(t *testing.T)
 }
 
 func TestHeavyLossWithJitterIsNoOverload(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for seed := range uint64(10) {
 		o, origins := seededOffering(t, 5, seed), span(0, 3)
 		o.SetNetwork(Network{Latency: 15 * time.Millisecond})
@@ -452,6 +473,7 @@ func TestHeavyLossWithJitterIsNoOverload(t *testing.T) {
 
 // Each sender loses only a few pieces a second, and the queue has stopped growing before it has three samples.
 func TestALoadJustAboveTheCapacityOfADeepQueueIsSlowedDown(t *testing.T) {
+	t.Parallel()
 	for _, rate := range []float64{10, 10.5, 11, 11.5, 12, 13} {
 		o, origins := newOffering(t, 6), span(0, 6)
 		o.ShareLink(origins, Link{Bandwidth: 192 * 125, Queue: 600 * time.Millisecond})
@@ -464,6 +486,7 @@ func TestALoadJustAboveTheCapacityOfADeepQueueIsSlowedDown(t *testing.T) {
 }
 
 func TestAStuckMessageHoldsBackNoOtherOnAnIdleLink(t *testing.T) {
+	t.Parallel()
 	loss := new(frameLoss)
 	c := newCluster(t, Options{Nodes: 2, Seed: 1, Meddle: loss})
 	c.StartAll(0)

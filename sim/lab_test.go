@@ -63,6 +63,7 @@ func contains(t *testing.T, text string, parts ...string) {
 }
 
 func TestNewFormsACluster(t *testing.T) {
+	t.Parallel()
 	for _, n := range []int{1, 2, 3, 50} {
 		l := New(t, Options{Nodes: n, Seed: 1})
 		l.RequireFull()
@@ -76,6 +77,7 @@ func TestNewFormsACluster(t *testing.T) {
 }
 
 func TestNodesStartByHand(t *testing.T) {
+	t.Parallel()
 	l := Prepare(t, Options{Nodes: 4, Seed: 1})
 	l.Rename(0, "alice")
 	l.Rename(1, "bob")
@@ -100,6 +102,7 @@ func TestNodesStartByHand(t *testing.T) {
 
 // The condition is checked after each event, and not at intervals.
 func TestAdvanceUntilIsExact(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 20, Seed: 3})
 	start := l.Now()
 	var heard time.Duration
@@ -125,6 +128,7 @@ func TestAdvanceUntilIsExact(t *testing.T) {
 }
 
 func TestAgreementIsNoticedWithoutAnEvent(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 10, Seed: 1})
 	l.Cut(Span(0, 5), Span(5, 10))
 	l.Advance(time.Minute)
@@ -166,6 +170,7 @@ func TestFailureShowsTheClusterAndHowToReplayIt(t *testing.T) {
 }
 
 func TestPassingTestLogsNothing(t *testing.T) {
+	t.Parallel()
 	r := &recorder{}
 	New(r, Options{Nodes: 2, Seed: 1})
 	for _, f := range r.cleanups {
@@ -177,6 +182,7 @@ func TestPassingTestLogsNothing(t *testing.T) {
 }
 
 func TestDumpIsBounded(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 2, Seed: 1})
 	for i := range 3 * metaShown {
 		set(t, l.Node(0), fmt.Sprintf("k%03d", i), "v")
@@ -200,6 +206,7 @@ func TestVariableReplacesTheRandomSeed(t *testing.T) {
 }
 
 func TestMisuseFailsTheTest(t *testing.T) {
+	t.Parallel()
 	for _, misuse := range []struct {
 		name string
 		do   func(*Lab)
@@ -224,6 +231,7 @@ func TestMisuseFailsTheTest(t *testing.T) {
 }
 
 func TestWithoutATestFailuresPanic(t *testing.T) {
+	t.Parallel()
 	defer func() {
 		if p := recover(); p == nil || !strings.Contains(fmt.Sprint(p), "there is no node 9, want 0 to 1") {
 			t.Errorf("panicked with %v", p)
@@ -233,6 +241,7 @@ func TestWithoutATestFailuresPanic(t *testing.T) {
 }
 
 func TestOneWayCutOfALabKillsNobody(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 8, Seed: 1})
 	l.CutOneWay([]int{3}, []int{4})
 	if l.cluster.Open(3, 4) || !l.cluster.Open(4, 3) {
@@ -243,6 +252,7 @@ func TestOneWayCutOfALabKillsNobody(t *testing.T) {
 }
 
 func TestNetworkChangesOnTheFly(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 2, Seed: 1, Network: Network{Latency: time.Millisecond}})
 	for _, latency := range []time.Duration{time.Millisecond, 50 * time.Millisecond} {
 		l.Advance(10 * time.Second) // the first push after an idle time is sent at once
@@ -256,6 +266,7 @@ func TestNetworkChangesOnTheFly(t *testing.T) {
 
 // A restarted node finds a contact as soon as there is one.
 func TestRestartBehindACutJoinsWhenItHeals(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 8, Seed: 1})
 	l.Cut([]int{5}, append(Span(0, 5), 6, 7))
 	l.Restart(5)
@@ -268,6 +279,7 @@ func TestRestartBehindACutJoinsWhenItHeals(t *testing.T) {
 }
 
 func TestSpanNamesAGroup(t *testing.T) {
+	t.Parallel()
 	if got := Span(2, 5); !slices.Equal(got, []int{2, 3, 4}) {
 		t.Errorf("Span(2, 5) = %v", got)
 	}

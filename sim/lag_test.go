@@ -12,7 +12,8 @@ import (
 // Soon after a cut has healed, writers on both sides learn that all members have their writes,
 // because they ask. They do not report a write as replicated before it is.
 func TestAfterACutWritersSoonKnowThatAllIsEverywhere(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for seed := range uint64(5) {
 		writersKnowAfterACut(t, seed)
 	}
@@ -75,6 +76,7 @@ func writersKnowAfterACut(t *testing.T, seed uint64) {
 
 // A member that joins after a write does not count as a replica until it has the write.
 func TestANewcomerIsNoCopyBeforeItHasTheWrite(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, Options{Nodes: 4, Seed: 1})
 	for i := range 3 {
 		c.Start(i, 0)

@@ -9,6 +9,7 @@ import (
 )
 
 func TestLeasesOfADepartedMemberFreeTheirRoomInAnIdleStore(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 1})
 	must(t, done(lab.Node(2).Facts("").On(view.Terms{Lease: true}).Put(t.Context(), "k", "v")))
 	lab.Advance(time.Second)

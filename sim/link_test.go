@@ -94,6 +94,7 @@ var slowLinks = []slowLink{
 
 func TestFactsPassASlowLinkOnce(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for _, link := range slowLinks {
 		t.Run(link.String(), func(t *testing.T) {
 			lab := newSlowLab(t, link)
@@ -120,6 +121,7 @@ func TestFactsPassASlowLinkOnce(t *testing.T) {
 
 // The last writes are still kept as broadcasts, which the node could pull beside the transfer.
 func TestANodeJoinsRightAfterLargeWrites(t *testing.T) {
+	t.Parallel()
 	lab := newSlowLab(t, slowLink{mbit: 10, trip: time.Millisecond, values: 8, size: 500_000})
 	lab.write()
 	lab.Advance(100 * time.Millisecond)
@@ -132,6 +134,7 @@ func TestANodeJoinsRightAfterLargeWrites(t *testing.T) {
 }
 
 func TestATransferResumesWhenItsSourceDies(t *testing.T) {
+	t.Parallel()
 	link := slowLinks[0]
 	lab := newSlowLab(t, link)
 	lab.write()
@@ -147,6 +150,7 @@ func TestATransferResumesWhenItsSourceDies(t *testing.T) {
 }
 
 func TestATransferResumesAfterAPartition(t *testing.T) {
+	t.Parallel()
 	link := slowLinks[0]
 	lab := newSlowLab(t, link)
 	lab.write()
@@ -164,6 +168,7 @@ func TestATransferResumesAfterAPartition(t *testing.T) {
 }
 
 func TestMetadataPassesASlowLinkOnce(t *testing.T) {
+	t.Parallel()
 	for _, link := range []slowLink{
 		{mbit: 10, trip: time.Millisecond, values: 400, size: 50_000},
 		{mbit: 1, trip: 100 * time.Millisecond, values: 2000, size: 2000},
@@ -188,6 +193,7 @@ func TestMetadataPassesASlowLinkOnce(t *testing.T) {
 }
 
 func TestLargeMessagesPassASlowLinkOnce(t *testing.T) {
+	t.Parallel()
 	for _, link := range []slowLink{
 		{mbit: 10, trip: time.Millisecond, values: 2, size: 4 << 20},
 		{mbit: 1, trip: 100 * time.Millisecond, values: 1, size: 4 << 20},
@@ -220,6 +226,7 @@ func TestLargeMessagesPassASlowLinkOnce(t *testing.T) {
 // under way by then. On the fastest link the writing itself takes 1.5 times the least time.
 func TestWritesReachAMemberBehindASlowLink(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for _, link := range slowLinks {
 		t.Run(link.String(), func(t *testing.T) {
 			lab := newSlowLab(t, link)
@@ -233,6 +240,7 @@ func TestWritesReachAMemberBehindASlowLink(t *testing.T) {
 }
 
 func TestWritesReachAMemberBehindASlowLinkWithoutTCP(t *testing.T) {
+	t.Parallel()
 	link := slowLink{mbit: 1, queue: 300 * time.Millisecond, values: 30, size: 250_000}
 	lab := &slowLab{Lab: sim.New(t, sim.Options{Nodes: far + 1, Seed: 1}), t: t, link: link}
 	lab.SetLink(far, sim.Link{Bandwidth: link.mbit * 125_000, Queue: link.queue})

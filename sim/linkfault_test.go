@@ -44,6 +44,7 @@ func (w wired) try(from int, lane core.Lane, size int) string {
 }
 
 func TestLinkFaultsActAsRealNetworksDo(t *testing.T) {
+	t.Parallel()
 	type step struct {
 		after time.Duration
 		from  int
@@ -118,6 +119,7 @@ func TestLinkFaultsActAsRealNetworksDo(t *testing.T) {
 }
 
 func TestTheDumpNamesLinkFaults(t *testing.T) {
+	t.Parallel()
 	lab := Prepare(t, Options{Nodes: 3})
 	lab.SetLinkFault(Span(0, 3), []int{0}, LinkFault{NoUDP: true, TCP: TCPStalled, MTU: 1280, NAT: true})
 	const want = "link faults:\n\tn1, n2: no UDP, TCP stalled, MTU 1280, NAT to n0\n"

@@ -33,6 +33,7 @@ func allNil(states ...*error) func() bool {
 
 // One value takes longer on the link of the seed than a node waits for progress, and other members answer meanwhile.
 func TestANodeIsNotLoadedWhileABatchIsOnItsWay(t *testing.T) {
+	t.Parallel()
 	const facts = 3
 	lab := withFacts(t, 5, 0)
 	for i := range facts {
@@ -46,6 +47,7 @@ func TestANodeIsNotLoadedWhileABatchIsOnItsWay(t *testing.T) {
 }
 
 func TestALoadedNodeHasAllFactsAndMetadata(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name        string
 		facts, keys int
@@ -82,6 +84,7 @@ func TestALoadedNodeHasAllFactsAndMetadata(t *testing.T) {
 }
 
 func TestNobodyLoadsFromASeedThatHasJustStarted(t *testing.T) {
+	t.Parallel()
 	lab := withFacts(t, 3, 50)
 	lab.Cut([]int{0}, []int{1, 2})
 	lab.Kill(2)
@@ -96,6 +99,7 @@ func TestNobodyLoadsFromASeedThatHasJustStarted(t *testing.T) {
 }
 
 func TestAClusterThatRestartsLoadsFromTheMemberThatHasTheFacts(t *testing.T) {
+	t.Parallel()
 	lab := sim.Prepare(t, sim.Options{Nodes: 5, Seed: 1, Network: sim.Network{Latency: 20 * time.Millisecond}})
 	var states []*error
 	for i := range 5 {
@@ -111,6 +115,7 @@ func TestAClusterThatRestartsLoadsFromTheMemberThatHasTheFacts(t *testing.T) {
 }
 
 func TestLoadingGoesOnWithAnotherMemberIfTheSourceDies(t *testing.T) {
+	t.Parallel()
 	lab := withFacts(t, 3, 8000)
 	state := loads(t, lab, lab.Restart(2, 1), 8000, 0, true)
 	lab.AdvanceUntil(time.Second, "loading", func() bool { return errors.Is(*state, catchup.ErrLoading) })

@@ -23,6 +23,7 @@ func withFacts(t *testing.T, nodes, facts int) *sim.Lab {
 
 // A node that starts without facts is loading from its join until its readers see those of its seed.
 func TestANewNodeIsLoadingUntilItHasTheFacts(t *testing.T) {
+	t.Parallel()
 	const quiet, writing = 0, 250 * time.Millisecond
 	for _, tt := range []struct {
 		name         string
@@ -68,6 +69,7 @@ func TestANewNodeIsLoadingUntilItHasTheFacts(t *testing.T) {
 }
 
 func TestLoadingEndsIfTheSeedDies(t *testing.T) {
+	t.Parallel()
 	lab := withFacts(t, 2, 2)
 	n := lab.Restart(1, 0)
 	lab.AdvanceUntil(time.Second, "loading", func() bool { return n.Lag().Loading })

@@ -8,6 +8,7 @@ import (
 // The first chunk takes over 400 ms, by its handshake alone. If that made its receiver count as slow, the
 // rest would be left to anti-entropy.
 func TestTheFirstBurstOnALongRouteIsSentWhole(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(3) {
 		c := newCluster(t, Options{Nodes: 3, Seed: seed + 1, Network: Network{Latency: 75 * time.Millisecond}})
 		c.StartAll(0)
@@ -17,6 +18,7 @@ func TestTheFirstBurstOnALongRouteIsSentWhole(t *testing.T) {
 }
 
 func TestAFarMemberGetsABurstBesideANearOne(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(3) {
 		c := newCluster(t, Options{Nodes: 3, Seed: seed + 1, Network: Network{Latency: time.Millisecond}})
 		near, far, route := span(0, 2), []int{2}, Path{Delay: 125 * time.Millisecond}

@@ -7,6 +7,7 @@ import (
 
 // Before the first answer comes, each node has sent more pings than it keeps the times of.
 func TestNodesFallBackBehindAVeryLongQueue(t *testing.T) {
+	t.Parallel()
 	const nodes, delay = 16, 5 * time.Second
 	c := formed(t, nodes, 1)
 	c.Run(10 * time.Second)

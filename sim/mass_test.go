@@ -11,10 +11,11 @@ import (
 // The processes of nine in ten nodes are killed at once. The few that are left have few witnesses,
 // but the hosts of the killed processes refuse traffic, which reveals the crashes.
 func TestManyCrashesAtOnceAreKnownSoon(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for _, dead := range []int{45, 25, 10} {
 		const all = 50
-		for seed := range testsize.Pick[uint64](1, 1, 4) {
+		for seed := range uint64(4) {
 			c := refusing(t, all, seed, nil)
 			for i := all - dead; i < all; i++ {
 				c.Kill(i)

@@ -28,6 +28,7 @@ func (h *heard) Receiving(node int, now time.Duration, _ int, payload []byte) {
 }
 
 func TestMeddlerDecidesTheFateOfPackets(t *testing.T) {
+	t.Parallel()
 	const text = "\x7f\x01x"
 	for _, tt := range []struct {
 		name string

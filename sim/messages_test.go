@@ -20,6 +20,7 @@ func send(t testing.TB, n *Node, m Message) *Receipt {
 }
 
 func TestAMessageReachesEveryNodeOnce(t *testing.T) {
+	t.Parallel()
 	const latency = 3 * time.Millisecond
 	l := New(t, Options{Nodes: 20, Seed: 1, Network: Network{Latency: latency}})
 	var log []string
@@ -63,6 +64,7 @@ func TestAMessageReachesEveryNodeOnce(t *testing.T) {
 
 // A goodbye is sent to some members directly, and may overtake earlier messages.
 func TestLastWordsReachEverybody(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 60, Seed: 1, Network: Network{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond, Loss: 0.1}})
 	n := l.Node(3)
 	send(t, n, Message{Topic: "t", Payload: []byte("so long")})
@@ -78,6 +80,7 @@ func TestLastWordsReachEverybody(t *testing.T) {
 }
 
 func TestALargeMessageReachesALab(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 10, Seed: 1})
 	large := bytes.Repeat([]byte("0123456789abcdef"), 32<<10)
 	r := send(t, l.Node(0), Message{Topic: "block", Payload: large})
@@ -94,6 +97,7 @@ func TestALargeMessageReachesALab(t *testing.T) {
 
 // Loss only delays messages. Their order is that of the origin.
 func TestOrderedMessagesArriveInOrderUnderLoss(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 8, Seed: 1})
 	l.SetNetwork(Network{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond, Loss: 0.2, Duplicate: 0.05})
 	const count = 300
@@ -116,6 +120,7 @@ func TestOrderedMessagesArriveInOrderUnderLoss(t *testing.T) {
 }
 
 func TestMessageErrors(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 5, Seed: 1, MaxMessageSize: 1000})
 	canceled, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -164,6 +169,7 @@ func TestMessageErrors(t *testing.T) {
 }
 
 func TestMessagesThatNobodyReadsAreCounted(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 1, Seed: 1})
 	n := l.Node(0)
 	for range unreadMax + 10 {
@@ -180,6 +186,7 @@ func TestMessagesThatNobodyReadsAreCounted(t *testing.T) {
 
 // A handler may publish. The resulting callbacks run after those that are already queued.
 func TestAHandlerMayAnswerWithAMessage(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 3, Seed: 1})
 	ctx, cancel := context.WithCancel(context.Background())
 	l.Node(2).Handle(ctx, "ping", func(ctx context.Context, m Message) {
@@ -198,6 +205,7 @@ func TestAHandlerMayAnswerWithAMessage(t *testing.T) {
 }
 
 func TestAQueryIsAnsweredByThoseItIsFor(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 6, Seed: 1})
 	for i, n := range l.Running() {
 		set(t, n, "zone", fmt.Sprint("eu-", i%2))
@@ -234,6 +242,7 @@ func TestAQueryIsAnsweredByThoseItIsFor(t *testing.T) {
 
 // A node may answer a question later, for example after it has asked another service.
 func TestAQuestionMayBeAnsweredLater(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	l := New(t, Options{Nodes: 3, Seed: 1})
 	a, err := l.Node(0).Query(ctx, Query{Topic: "price", Payload: []byte("tea"), Timeout: time.Second})
@@ -274,6 +283,7 @@ func TestAQuestionMayBeAnsweredLater(t *testing.T) {
 
 // The same random seed gives the same run, including its messages.
 func TestRunsWithMessagesAreRepeatable(t *testing.T) {
+	t.Parallel()
 	run := func(seed uint64) uint64 {
 		l := New(t, Options{Nodes: 12, Seed: seed, Network: Network{Latency: time.Millisecond, Jitter: time.Millisecond, Loss: 0.1}})
 		for i := range 100 {
@@ -289,6 +299,7 @@ func TestRunsWithMessagesAreRepeatable(t *testing.T) {
 }
 
 func TestAMessageToOneMemberEndsWithItsOutcome(t *testing.T) {
+	t.Parallel()
 	const latency = 3 * time.Millisecond
 	l := New(t, Options{Nodes: 5, Seed: 1, Network: Network{Latency: latency}})
 	sent, err := l.Node(0).Send(t.Context(), l.Node(3).ID(), "greeting", []byte("hello"))

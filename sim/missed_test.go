@@ -8,6 +8,7 @@ import (
 // Members keep a message for a minute. A node that was away for longer is told how many it
 // missed, also if their sender is silent since, or has restarted.
 func TestNodesThatWereAwayLearnHowMuchTheyMissed(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name string
 		away func(l *Lab) (back func())
@@ -79,6 +80,7 @@ func frozen(l *Lab) (resume func()) {
 // A node that starts on one side of a cut was never declared dead by the other side. It still
 // learns how many messages it missed from that side.
 func TestNodesThatStartDuringACutLearnHowMuchTheyMissed(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 6, Seed: 1})
 	l.Advance(10 * time.Second)
 	if err := l.Node(4).Leave(); err != nil {
@@ -113,6 +115,7 @@ func TestNodesThatStartDuringACutLearnHowMuchTheyMissed(t *testing.T) {
 // All members on the other side of a cut restart before it heals. When they return in later epochs,
 // a node concludes that it was cut off itself, as it would if they had denied their death.
 func TestNodesLearnWhatTheyMissedFromMembersThatRestarted(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 4, Seed: 1})
 	l.Advance(10 * time.Second)
 	send(t, l.Node(0), Message{Topic: "t", Ordered: true})

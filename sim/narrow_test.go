@@ -14,6 +14,7 @@ import (
 
 func TestTheLargestValuePassesANarrowLink(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const size = 512 << 10
 	for _, kbit := range []int{32, 64, 256} {
 		for _, nodes := range []int{2, 5} {
@@ -72,6 +73,7 @@ func TestTheLargestValuePassesANarrowLink(t *testing.T) {
 }
 
 func TestSeldomLargeWritesReuseTheirConnections(t *testing.T) {
+	t.Parallel()
 	for _, nodes := range []int{3, 12} {
 		lab := sim.Prepare(t, sim.Options{Nodes: nodes})
 		lab.Start(0)

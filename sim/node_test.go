@@ -22,6 +22,7 @@ func set(t testing.TB, n *Node, key, value string) {
 }
 
 func TestMetadataIsThatOfTheRootPackage(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	l := New(t, Options{Nodes: 3, Seed: 1})
 	n, other := l.Node(1), l.Node(2)
@@ -68,6 +69,7 @@ func TestMetadataIsThatOfTheRootPackage(t *testing.T) {
 }
 
 func TestMetadataErrors(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 5, Seed: 1})
 	canceled, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -106,6 +108,7 @@ func TestMetadataErrors(t *testing.T) {
 }
 
 func TestMembersAreThoseOfTheRootPackage(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 4, Seed: 1})
 	n := l.Node(0)
 	members := n.Members()
@@ -134,6 +137,7 @@ func TestMembersAreThoseOfTheRootPackage(t *testing.T) {
 }
 
 func TestNameMeansItsHolder(t *testing.T) {
+	t.Parallel()
 	l := Prepare(t, Options{Nodes: 4, Seed: 1})
 	l.Rename(3, "n2")
 	for i := range 3 {
@@ -157,6 +161,7 @@ func TestNameMeansItsHolder(t *testing.T) {
 }
 
 func TestGoodbyeIsConfirmedWhileTimePasses(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 8, Seed: 1})
 	n := l.Node(5)
 	n.Events()
@@ -189,6 +194,7 @@ func TestGoodbyeIsConfirmedWhileTimePasses(t *testing.T) {
 
 // After a restart the old Node stays readable but inactive. The new epoch has a new Node.
 func TestRestartIsANewLife(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 4, Seed: 1})
 	old := l.Node(2)
 	set(t, old, "k", "v")
@@ -218,6 +224,7 @@ func TestRestartIsANewLife(t *testing.T) {
 }
 
 func TestFrozenApplicationCatchesUp(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 4, Seed: 1})
 	n := l.Node(1)
 	var log []string
@@ -269,7 +276,8 @@ func transcript(t *testing.T, seed uint64) (log []string, hash uint64) {
 }
 
 func TestSameSeedSameOrderOfCallbacks(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	log, hash := transcript(t, 7)
 	again, hashAgain := transcript(t, 7)
 	if !slices.Equal(log, again) || hash != hashAgain {
@@ -286,6 +294,7 @@ func TestSameSeedSameOrderOfCallbacks(t *testing.T) {
 // A handler may do anything except advance time. The callbacks that it causes run after those
 // already queued, at the same virtual time, and never inside the handler.
 func TestHandlerMayCallBack(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 4, Seed: 1})
 	n := l.Node(0)
 	var log []string
@@ -320,6 +329,7 @@ func TestHandlerMayCallBack(t *testing.T) {
 }
 
 func TestHandlerMayEndItsNode(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 4, Seed: 1})
 	n := l.Node(1)
 	heard := map[string]int{}
@@ -359,6 +369,7 @@ func TestHandlerMayEndItsNode(t *testing.T) {
 }
 
 func TestHandlerMustNotAdvanceTime(t *testing.T) {
+	t.Parallel()
 	for name, within := range map[string]func(*Lab){
 		"handler": func(l *Lab) {
 			l.Node(0).OnEvent(func(Event) { l.Advance(1) })
@@ -376,7 +387,8 @@ func TestHandlerMustNotAdvanceTime(t *testing.T) {
 }
 
 func TestHandlerThatCausesItselfEndsTheTest(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	r := failing(t, func(tb TB) {
 		l := New(tb, Options{Nodes: 1, Seed: 1})
 		count := 0
@@ -391,6 +403,7 @@ func TestHandlerThatCausesItselfEndsTheTest(t *testing.T) {
 }
 
 func TestHandlerHearsWhatHappensAfterItWasGiven(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 2, Seed: 1})
 	n := l.Node(0)
 	var first, second []string
@@ -405,6 +418,7 @@ func TestHandlerHearsWhatHappensAfterItWasGiven(t *testing.T) {
 }
 
 func TestEventsAreDrainedInOrder(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 3, Seed: 1})
 	n := l.Node(1)
 	joined := 0
@@ -441,6 +455,7 @@ func TestEventsAreDrainedInOrder(t *testing.T) {
 }
 
 func TestEventsSayWhoAndWhy(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 5, Seed: 1})
 	n := l.Node(0)
 	n.Events()

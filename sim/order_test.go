@@ -23,6 +23,7 @@ func numberAt(n *sim.Node, key string) int {
 
 // A large configuration goes by stream, and its version in a datagram, which is faster.
 func TestAVersionDoesNotOvertakeItsConfiguration(t *testing.T) {
+	t.Parallel()
 	for _, loss := range []float64{0, 0.1} {
 		lab := sim.New(t, sim.Options{Nodes: 6, Seed: 1, Network: sim.Network{Latency: 2 * time.Millisecond, Jitter: time.Millisecond, Loss: loss}})
 		lab.Advance(10 * time.Second)
@@ -46,6 +47,7 @@ func TestAVersionDoesNotOvertakeItsConfiguration(t *testing.T) {
 // No large value gets through to one member. It shows the next write after some seconds, and says that it
 // is behind until it has both.
 func TestAStuckValueDoesNotHoldUpARevocationForLong(t *testing.T) {
+	t.Parallel()
 	small := &smallPackets{to: -1}
 	lab := sim.New(t, sim.Options{Nodes: 4, Seed: 1, Meddle: small})
 	writer, reader := lab.Node(0).Facts(""), lab.Node(3)
@@ -81,6 +83,7 @@ func (s *smallPackets) Meddle(_, to int, p *core.Packet) sim.Fate {
 }
 
 func TestAWatcherGetsChangesInTheOrderOfTheirWriter(t *testing.T) {
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 2, Seed: 1})
 	lab.Advance(5 * time.Second)
 	changes := lab.Node(1).Facts("").Watch(t.Context(), "")

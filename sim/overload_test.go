@@ -65,7 +65,8 @@ func pauseNodes(c *Cluster, nodes []int, d time.Duration) {
 
 // Twelve nodes use a third of the link that they share. Then all stand still for two seconds, or another program fills the link.
 func TestASharedLinkCalmsDown(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	all := span(0, 12)
 	link := Link{Bandwidth: 256_000 / 8, Queue: 2 * time.Second}
 	for name, trouble := range map[string]func(*Cluster){
@@ -101,8 +102,9 @@ func TestASharedLinkCalmsDown(t *testing.T) {
 
 // Idle nodes need a quarter of the processors that they share, and stand still for three seconds.
 func TestSharedProcessorsCalmDown(t *testing.T) {
-	testsize.Slow(t)
-	nodes := testsize.Pick(100, 100, 1000)
+	testsize.Large(t)
+	t.Parallel()
+	const nodes = 1000
 	c, all := formed(t, nodes, 1), span(0, nodes)
 	c.Run(40 * time.Second)
 	c.ShareCPU(all, CPU{Cores: float64(nodes) / 500})
@@ -123,6 +125,7 @@ func throttle(c *Cluster, node int, runs, period time.Duration) (stop func()) {
 
 func TestASlowMemberCostsTheOthersFewPackets(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for _, nodes := range []int{12, 60} { // without and with delegates
 		c, slow := formed(t, nodes, 1), nodes-1
 		every(c, 190*time.Millisecond, func(n int) { putAndConfirm(c, n%11, fmt.Sprint("k", n%11), fmt.Sprint(n)) })
@@ -139,6 +142,7 @@ func TestASlowMemberCostsTheOthersFewPackets(t *testing.T) {
 }
 
 func TestAMemberThatKeepsHoldingWritesUpIsNamedUntilItIsPrompt(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 5, 1)
 	batch := func() (waited time.Duration, named int) {
 		for i := range 100 {
@@ -169,6 +173,7 @@ func TestAMemberThatKeepsHoldingWritesUpIsNamedUntilItIsPrompt(t *testing.T) {
 
 // The writer meets each stall at the same point, so its round trips are as steady as those of a long route.
 func TestASteadyWriterFindsACPUQuotaInAnyPhase(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(30) {
 		c, waited := formed(t, 5, seed), time.Duration(0)
 		throttle(c, 4, 10*time.Millisecond, 100*time.Millisecond)
@@ -184,6 +189,7 @@ func TestASteadyWriterFindsACPUQuotaInAnyPhase(t *testing.T) {
 }
 
 func TestWritesWaitForShortPausesAndNotForACPUQuota(t *testing.T) {
+	t.Parallel()
 	const ms, writes = time.Millisecond, 600
 	for name, tt := range map[string]struct {
 		runs, period, gap time.Duration
@@ -208,7 +214,8 @@ func TestWritesWaitForShortPausesAndNotForACPUQuota(t *testing.T) {
 
 // A client replaces one key of its node's metadata a thousand times a second.
 func TestOfMetadataOnlyTheNewestTravels(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const bandwidth = 2_000_000 / 8
 	c := formed(t, 8, 1)
 	c.ShareLink(span(0, 8), Link{Bandwidth: bandwidth, Queue: 250 * time.Millisecond})
@@ -238,6 +245,7 @@ func TestOfMetadataOnlyTheNewestTravels(t *testing.T) {
 // A writer offers up to three times what the link carries, and waits when it is told to.
 func TestDeliveriesStayAtTheirPeakUnderOverload(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const nodes, bandwidth, capacity = 12, 1_000_000 / 8, 30 // messages a second, each in packets of its own
 	peak := 0.0
 	for _, rate := range []int{capacity / 2, capacity, 3 * capacity, 30 * capacity} {
@@ -269,6 +277,7 @@ func TestDeliveriesStayAtTheirPeakUnderOverload(t *testing.T) {
 
 // Loss is no overload: nobody falls back, and no member is taken for slow.
 func TestLossIsRepairedAtFullSpeed(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 5, 1)
 	lossy := DefaultNetwork()
 	lossy.Loss = 0.2
@@ -289,7 +298,8 @@ func TestLossIsRepairedAtFullSpeed(t *testing.T) {
 // Idle nodes share processors, which become too slow for some seconds, as during a garbage collection. No node is
 // paused, so only the waits of its packets tell it that the others are not to blame.
 func TestABusyMomentOfSharedProcessorsCostsLittle(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	const nodes = 100
 	c, all := formed(t, nodes, 1), span(0, nodes)
 	c.Run(40 * time.Second)
@@ -308,6 +318,7 @@ func TestABusyMomentOfSharedProcessorsCostsLittle(t *testing.T) {
 
 // The first late answers are much quicker than all later ones.
 func TestACrashIsNoticedAfterADelayHasGrownForGood(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 6, 1)
 	c.Run(20 * time.Second)
 	c.SetNetwork(Network{Latency: 75 * time.Millisecond, Jitter: time.Millisecond})
@@ -320,6 +331,7 @@ func TestACrashIsNoticedAfterADelayHasGrownForGood(t *testing.T) {
 
 // A queue excuses silence, but not a host that refuses connections.
 func TestACrashIsNoticedWhileAQueueStands(t *testing.T) {
+	t.Parallel()
 	for _, nodes := range []int{3, 12} {
 		for _, trip := range []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second} {
 			for seed := range uint64(3) {
@@ -333,7 +345,8 @@ func TestACrashIsNoticedWhileAQueueStands(t *testing.T) {
 
 // Their suspicions would need more CPU time than the nodes have afterwards.
 func TestNodesWithoutCPUTimeForTheirProbesAccuseNobody(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	c, all := formed(t, 100, 1), span(0, 100)
 	c.ShareCPU(all, CPU{Cores: 0.04})
 	c.Run(25 * time.Second)
@@ -348,6 +361,7 @@ func TestNodesWithoutCPUTimeForTheirProbesAccuseNobody(t *testing.T) {
 
 // A firewall refuses at once, while the answers of its member wait. Behind the longest queue that one is also busy.
 func TestAMemberBehindAFirewallAndAQueueStaysAlive(t *testing.T) {
+	t.Parallel()
 	for _, trip := range []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second} {
 		for seed := range uint64(8) {
 			c := behindQueue(t, 6+6*int(seed/6), seed, trip)
@@ -364,7 +378,8 @@ func TestAMemberBehindAFirewallAndAQueueStaysAlive(t *testing.T) {
 
 // A firewall may react to a flood in this way.
 func TestBlockedUDPIsFoundRightAfterAnOverload(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	all := span(0, 8)
 	for name, senders := range map[string][]int{"all": all, "one": {1}} {
 		for seed := range uint64(4) {
@@ -395,6 +410,7 @@ func behindQueue(t *testing.T, nodes int, seed uint64, trip time.Duration) *Clus
 
 // Many answers are late, and others are not.
 func TestJitterIsNoOverload(t *testing.T) {
+	t.Parallel()
 	const nodes, rate, seconds = 6, 50, 20
 	for _, jitter := range []time.Duration{250 * time.Millisecond, 500 * time.Millisecond} {
 		c := formed(t, nodes, 1)
@@ -416,6 +432,7 @@ func TestJitterIsNoOverload(t *testing.T) {
 
 // To go on without it would spare no other member.
 func TestAWriterWaitsForItsOnlyPeer(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 2, 1)
 	throttle(c, 1, 300*time.Millisecond, 500*time.Millisecond)
 	for i := range 200 {
@@ -428,6 +445,7 @@ func TestAWriterWaitsForItsOnlyPeer(t *testing.T) {
 
 // Each probe then needs a connection, which costs more than the income of a period.
 func TestAClusterWithoutUDPSuspectsNobody(t *testing.T) {
+	t.Parallel()
 	c, all := formed(t, 12, 1), span(0, 12)
 	c.SetLinkFault(all, all, LinkFault{NoUDP: true})
 	c.Run(30 * time.Second)
@@ -440,6 +458,7 @@ func TestAClusterWithoutUDPSuspectsNobody(t *testing.T) {
 
 // A pause must not keep nodes from the connections that get around blocked UDP.
 func TestUDPIsBlockedDuringAPause(t *testing.T) {
+	t.Parallel()
 	for _, blocked := range []int{1, 6} {
 		for seed := range uint64(4) {
 			c, all := formed(t, 6, seed), span(0, 6)

@@ -11,6 +11,7 @@ import (
 // The active one of two nodes fails. The standby knows only that it cannot reach it, and takes
 // over, unless it is set to wait.
 func TestTheSurvivorOfTwo(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name         string
 		refuse, wait bool

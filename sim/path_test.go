@@ -8,6 +8,7 @@ import (
 )
 
 func TestBurstsLoseDatagramsOneWayAndNoFrames(t *testing.T) {
+	t.Parallel()
 	w, lost := newWired(t), 0
 	w.SetPath([]int{0}, []int{1}, Path{Burst: 100 * time.Millisecond})
 	for range 1000 {
@@ -25,6 +26,7 @@ func TestBurstsLoseDatagramsOneWayAndNoFrames(t *testing.T) {
 }
 
 func TestOnlyTheFirstFramePaysForTheHandshakeOnAPath(t *testing.T) {
+	t.Parallel()
 	const d = 100 * time.Millisecond
 	w := newWired(t)
 	w.SetPath([]int{0, 1}, []int{0, 1}, Path{Delay: d})

@@ -23,6 +23,7 @@ func (p *postman) Receiving(node int, now time.Duration, _ int, _ []byte) {
 
 // Sending and receiving each take their time, one packet after another.
 func TestProcessingIsSerialisedPerNode(t *testing.T) {
+	t.Parallel()
 	const latency, work = 10 * time.Millisecond, time.Millisecond
 	p := &postman{tally: tally{t: t}, node: 2}
 	c := newCluster(t, Options{Nodes: 3, Seed: 1, Watch: p, Network: Network{Latency: latency, Processing: work}})
@@ -44,6 +45,7 @@ func TestProcessingIsSerialisedPerNode(t *testing.T) {
 }
 
 func TestSentIsCountedPerNode(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 4, 1)
 	var sum Sent
 	for i := range 4 {

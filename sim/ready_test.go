@@ -11,6 +11,7 @@ import (
 )
 
 func TestAReadyNodeHasTheFactsOfItsCluster(t *testing.T) {
+	t.Parallel()
 	ctx, lab := t.Context(), New(t, Options{Nodes: 3, Seed: 1})
 	const keys = 200
 	for i := range keys {
@@ -36,6 +37,7 @@ func TestAReadyNodeHasTheFactsOfItsCluster(t *testing.T) {
 }
 
 func TestANodeIsReadyOnlyOnceASeedRuns(t *testing.T) {
+	t.Parallel()
 	ctx, lab := t.Context(), Prepare(t, Options{Nodes: 2})
 	n := lab.Start(0)
 	if err := n.WaitReady(ctx); !errors.Is(err, context.DeadlineExceeded) {
@@ -51,6 +53,7 @@ func TestANodeIsReadyOnlyOnceASeedRuns(t *testing.T) {
 }
 
 func TestAStoppedNodeDoesNotBecomeReady(t *testing.T) {
+	t.Parallel()
 	lab := New(t, Options{Nodes: 2})
 	lab.Kill(1)
 	if err := lab.Node(1).WaitReady(t.Context()); !errors.Is(err, ErrClosed) {

@@ -12,6 +12,7 @@ import (
 // The services of a member are in its metadata, and are offered as soon as it is alive again.
 func TestAMemberThatRecoversBringsItsMetadata(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const nodes = 5
 	for seed := range uint64(30) {
 		lab := sim.New(t, sim.Options{Nodes: nodes, Seed: seed})

@@ -25,7 +25,8 @@ func refusing(t testing.TB, n int, seed uint64, observe func(int, time.Duration,
 
 // The host of a crashed process refuses its traffic, so the crash is detected quickly.
 func TestACrashIsKnownToAllWithinTwoSeconds(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for _, n := range []int{3, 5, 32} {
 		var took []time.Duration
 		for seed := range uint64(20) {
@@ -76,6 +77,7 @@ func (f *firewall) Meddle(from, to int, p *core.Packet) Fate {
 // A node behind a firewall that refuses connections is not declared dead while it lives.
 func TestAFirewallThatRefusesKillsNobody(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	for name, f := range map[string]firewall{
 		"streams":            {streams: true},
 		"streams, with loss": {streams: true, loss: 10},
@@ -107,10 +109,11 @@ func TestAFirewallThatRefusesKillsNobody(t *testing.T) {
 // A process that restarts within half a second is not declared dead. After a longer pause, only its
 // previous epoch may be.
 func TestAQuickRestartIsNoDeath(t *testing.T) {
-	testsize.Slow(t)
+	testsize.Large(t)
+	t.Parallel()
 	for _, n := range []int{3, 32} {
 		for _, gap := range []time.Duration{50 * time.Millisecond, 400 * time.Millisecond, time.Second} {
-			for seed := range testsize.Pick[uint64](1, 1, 8) {
+			for seed := range uint64(8) {
 				var c *Cluster
 				wrong := 0
 				c = refusing(t, n, seed, func(_ int, _ time.Duration, e *core.Event) {

@@ -11,6 +11,7 @@ import (
 
 // After a long absence the source is a minority until the others return. With several returns, transfers overlap.
 func TestARestartedNodeIsCurrentOnceItIsReady(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		nodes, restarts int
 		down            time.Duration

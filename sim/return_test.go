@@ -11,6 +11,7 @@ import (
 // A node that was away for longer than members are remembered has overwritten a key meanwhile. Its write
 // is the later one, and holds the key.
 func TestTheReturnOfAForgottenNodeTakesNothingAway(t *testing.T) {
+	t.Parallel()
 	timing := core.LAN()
 	timing.DeadRetention = 10 * time.Minute
 	l := sim.New(t, sim.Options{Nodes: 5, Seed: 3, Timing: timing})

@@ -32,6 +32,7 @@ func requireAccounted(t *testing.T, c *Cluster, first, second int) {
 }
 
 func TestMessagesWithReusedNumbersAreReported(t *testing.T) {
+	t.Parallel()
 	for name, rollBack := range map[string]func(c *Cluster, resume func()){
 		"soon":          func(_ *Cluster, resume func()) { resume() },
 		"expired":       func(c *Cluster, resume func()) { c.Run(70 * time.Second); resume() },
@@ -59,6 +60,7 @@ func TestMessagesWithReusedNumbersAreReported(t *testing.T) {
 }
 
 func TestAMessageThatASnapshotHasCaughtOnItsWayArrivesOnce(t *testing.T) {
+	t.Parallel()
 	c, resume := snapshotted(t, func(c *Cluster) { publishAll(c, 1, 10, 'a') })
 	c.Run(70 * time.Second)
 	resume()
@@ -69,6 +71,7 @@ func TestAMessageThatASnapshotHasCaughtOnItsWayArrivesOnce(t *testing.T) {
 }
 
 func TestASendWithAReusedNumberFails(t *testing.T) {
+	t.Parallel()
 	for _, undone := range []int{1, 5} {
 		c, resume := snapshotted(t, func(*Cluster) {})
 		send := func(count int, text string) {

@@ -43,6 +43,7 @@ func requireValue(t *testing.T, c *Cluster, key, want string) {
 }
 
 func TestAResumedSnapshotLosesNoWrite(t *testing.T) {
+	t.Parallel()
 	meanwhile := map[string]func(*Cluster){
 		"soon":           func(c *Cluster) { c.Run(6 * time.Second) },
 		"member restart": func(c *Cluster) { c.Kill(1); c.Start(1, 2); c.Run(20 * time.Second) },
@@ -80,6 +81,7 @@ func TestAResumedSnapshotLosesNoWrite(t *testing.T) {
 
 // The roots do not show this: both runs give the same key the same dot.
 func TestAResumedSnapshotCountsNoCopiesOfAnotherWrite(t *testing.T) {
+	t.Parallel()
 	for name, pass := range map[string]func(*Cluster){
 		"at once":   func(*Cluster) {},
 		"replaced":  func(c *Cluster) { putAndConfirm(c, 1, "k", "other") },
@@ -108,6 +110,7 @@ func TestAResumedSnapshotCountsNoCopiesOfAnotherWrite(t *testing.T) {
 }
 
 func TestAResumedSnapshotUndoesNoLaterWrite(t *testing.T) {
+	t.Parallel()
 	c, resume := snapshotted(t, func(c *Cluster) {
 		putAndConfirm(c, 0, "replaced", "old")
 		putAndConfirm(c, 0, "deleted", "old")
@@ -123,6 +126,7 @@ func TestAResumedSnapshotUndoesNoLaterWrite(t *testing.T) {
 }
 
 func TestAPauseIsNoRollback(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 3, 1)
 	epoch := c.Machine(0).Member(0).Claim.Epoch
 	putAndConfirm(c, 0, "a", "1")
@@ -136,6 +140,7 @@ func TestAPauseIsNoRollback(t *testing.T) {
 }
 
 func TestTheMetadataOfAResumedSnapshotSpreads(t *testing.T) {
+	t.Parallel()
 	for _, undone := range []int{1, 5} {
 		c, resume := snapshotted(t, func(*Cluster) {})
 		for i := range undone {
@@ -154,6 +159,7 @@ func TestTheMetadataOfAResumedSnapshotSpreads(t *testing.T) {
 }
 
 func TestAResumedSnapshotStopsReusingTheNumbersOfMessages(t *testing.T) {
+	t.Parallel()
 	c, resume := snapshotted(t, func(*Cluster) {})
 	publish := func(count int) {
 		for range count {

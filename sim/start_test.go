@@ -35,6 +35,7 @@ func (c *Cluster) joinAt(i, contact int) {
 func (c *Cluster) isReady(i int) bool { return c.Machine(i).Loading().Err == nil }
 
 func TestOnlyTheSmallerSideWaitsWhenClustersMeet(t *testing.T) {
+	t.Parallel()
 	const keys = 50
 	for _, sizes := range [][2]int{{1, 3}, {3, 1}, {2, 3}, {3, 2}, {3, 3}} {
 		for joiner := range 2 {
@@ -68,6 +69,7 @@ func TestOnlyTheSmallerSideWaitsWhenClustersMeet(t *testing.T) {
 }
 
 func TestOfEqualSidesTheOneWithoutFactsWaits(t *testing.T) {
+	t.Parallel()
 	const keys = 50
 	for _, join := range [][2]int{{0, 3}, {3, 0}} {
 		c := newCluster(t, Options{Nodes: 6, Seed: 1})
@@ -84,6 +86,7 @@ func TestOfEqualSidesTheOneWithoutFactsWaits(t *testing.T) {
 }
 
 func TestTheSmallerSideGoesOnIfTheLargerOneStops(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, Options{Nodes: 5, Seed: 1})
 	startSide(c, span(0, 2), 0)
 	startSide(c, span(2, 5), 50)
@@ -102,6 +105,7 @@ func TestTheSmallerSideGoesOnIfTheLargerOneStops(t *testing.T) {
 }
 
 func TestTheLastMemberOfAnotherClusterIsANewcomerToo(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, Options{Nodes: 5, Seed: 1})
 	startSide(c, span(0, 3), 1)
 	startSide(c, span(3, 5), 50)
@@ -119,6 +123,7 @@ func TestTheLastMemberOfAnotherClusterIsANewcomerToo(t *testing.T) {
 }
 
 func TestWipedSeedsWaitForALargerClusterThatRestarts(t *testing.T) {
+	t.Parallel()
 	const keys = 50
 	c := newCluster(t, Options{Nodes: 7, Seed: 1, KeepDisk: true})
 	startSide(c, span(2, 7), keys)
@@ -152,6 +157,7 @@ func (s *stateCounter) Meddle(_, _ int, p *core.Packet) Fate {
 }
 
 func TestAStartCostsANodeTheSameInAClusterOfAnySize(t *testing.T) {
+	t.Parallel()
 	for name, start := range map[string]func(c *Cluster, i int){
 		"one seed":    func(c *Cluster, i int) { c.Start(i, span(0, min(i, 1))...) },
 		"three seeds": (*Cluster).startWithSeeds,
@@ -182,6 +188,7 @@ func TestAStartCostsANodeTheSameInAClusterOfAnySize(t *testing.T) {
 }
 
 func TestAClusterWithoutUDPBootstrapsInSeconds(t *testing.T) {
+	t.Parallel()
 	const nodes = 12
 	for seed := range uint64(5) {
 		c := newCluster(t, Options{Nodes: nodes, Seed: seed})
@@ -200,6 +207,7 @@ func TestAClusterWithoutUDPBootstrapsInSeconds(t *testing.T) {
 func (c *Cluster) startWithSeeds(i int) { c.Start(i, 0, 1, 2) }
 
 func TestSeedsBootstrapWhileNodesKeepArriving(t *testing.T) {
+	t.Parallel()
 	const nodes = 40
 	for seed := range uint64(6) {
 		c := newCluster(t, Options{Nodes: nodes, Seed: seed})
@@ -216,6 +224,7 @@ func TestSeedsBootstrapWhileNodesKeepArriving(t *testing.T) {
 }
 
 func TestACrowdWaitsForTheDataThatOneOfItsSeedsHasFound(t *testing.T) {
+	t.Parallel()
 	const nodes, holder, keys = 25, 24, 20
 	for seed := range 6 {
 		c := newCluster(t, Options{Nodes: nodes, Seed: uint64(seed / 3)})
@@ -255,6 +264,7 @@ func (v viewCounter) Meddle(from, to int, p *core.Packet) Fate {
 }
 
 func TestANodeThatAllSeedsReferGetsOneViewAndSyncsElsewhere(t *testing.T) {
+	t.Parallel()
 	const served, nodes = 70, 90
 	count := viewCounter{make(map[int]int), make(map[int]bool)}
 	c := newCluster(t, Options{Nodes: nodes, Seed: 1, Meddle: count})

@@ -19,6 +19,7 @@ func (s sentTypes) Meddle(_, _ int, p *core.Packet) Fate {
 }
 
 func TestALongRouteGetsManyDigestsOnlyWhileAMemberPulls(t *testing.T) {
+	t.Parallel()
 	sent := sentTypes{}
 	c := newCluster(t, Options{Nodes: 4, Seed: 1, Meddle: sent, Network: Network{Latency: 75 * time.Millisecond}})
 	c.StartAll(0)
@@ -38,6 +39,7 @@ func TestALongRouteGetsManyDigestsOnlyWhileAMemberPulls(t *testing.T) {
 }
 
 func TestTheFirstLargeMessageWithoutUDPIsSentOnce(t *testing.T) {
+	t.Parallel()
 	const size = 8000
 	c, all := newCluster(t, Options{Nodes: 7, Seed: 1, Timing: core.WAN()}), span(0, 7)
 	c.SetLinkFault(all, all, LinkFault{NoUDP: true})
@@ -52,6 +54,7 @@ func TestTheFirstLargeMessageWithoutUDPIsSentOnce(t *testing.T) {
 }
 
 func TestSpikesOfDelayOpenFewConnectionsInANewCluster(t *testing.T) {
+	t.Parallel()
 	c, all := newCluster(t, Options{Nodes: 60, Seed: 1, Network: Network{Latency: 50 * time.Millisecond}}), span(0, 60)
 	c.StartAll(0)
 	c.Run(10 * time.Second)
@@ -64,6 +67,7 @@ func TestSpikesOfDelayOpenFewConnectionsInANewCluster(t *testing.T) {
 }
 
 func TestMetadataFromBeforeTheJoinIsNeitherBroadcastNorPulled(t *testing.T) {
+	t.Parallel()
 	sent := sentTypes{}
 	c := newCluster(t, Options{Nodes: 2, Seed: 1, Meddle: sent})
 	c.Start(0)
@@ -84,6 +88,7 @@ func TestMetadataFromBeforeTheJoinIsNeitherBroadcastNorPulled(t *testing.T) {
 }
 
 func TestANodeWithoutUDPSendsNoDigestsInDatagrams(t *testing.T) {
+	t.Parallel()
 	sent, all := sentTypes{}, span(0, 12)
 	c := newCluster(t, Options{Nodes: len(all), Seed: 1, Timing: core.WAN(), Meddle: meddleFunc(func(from, to int, p *core.Packet) Fate {
 		if p.Lane == core.Datagram {

@@ -30,6 +30,7 @@ func expectTally(t *testing.T, l *Lab, node, wantGot, wantMissed int) {
 // never seen it in that epoch. It gets the messages if they are still kept, or else their number.
 func TestMessagesOfASenderThatWasNeverMet(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	const sender = 5
 	restart := func(l *Lab) {
 		l.Kill(sender)
@@ -100,6 +101,7 @@ func TestMessagesOfASenderThatWasNeverMet(t *testing.T) {
 
 // Both sides restart during a partition, so no member has ever lost one of the other side.
 func TestSidesThatNeverMetLearnHowMuchTheyMissed(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(5) {
 		l := New(t, Options{Nodes: 6, Seed: seed})
 		l.Cut([]int{0, 1, 2}, []int{3, 4, 5})
@@ -127,6 +129,7 @@ func TestSidesThatNeverMetLearnHowMuchTheyMissed(t *testing.T) {
 
 // One member alone knows of a message, and is back for a moment only. All others hear of it.
 func TestNewsOfAMissedMessageReachesAll(t *testing.T) {
+	t.Parallel()
 	const nodes = 40
 	l := New(t, Options{Nodes: nodes, Seed: 1})
 	l.Advance(15 * time.Second)
@@ -148,6 +151,7 @@ func TestNewsOfAMissedMessageReachesAll(t *testing.T) {
 
 // A node is not told of messages from before it joined, whatever became of their sender.
 func TestMessagesFromBeforeAJoinAreNotMissed(t *testing.T) {
+	t.Parallel()
 	l := New(t, Options{Nodes: 5, Seed: 1})
 	l.Advance(15 * time.Second)
 	l.Kill(4)

@@ -43,6 +43,7 @@ func (w *tally) Stepped(node int, now time.Duration, out *core.Output) {
 }
 
 func TestWatcherSeesEverythingAndChangesNothing(t *testing.T) {
+	t.Parallel()
 	run := func(watch Watcher, observe func(int, time.Duration, *core.Event)) *Cluster {
 		c := newCluster(t, Options{Nodes: 8, Seed: 3, Watch: watch, Observe: observe})
 		if w, ok := watch.(*tally); ok {
@@ -73,6 +74,7 @@ func TestWatcherSeesEverythingAndChangesNothing(t *testing.T) {
 // A node that needs 5 ms for each input answers that much later, and is not suspected. A node
 // that takes longer than a probe may is suspected, until it is fast again.
 func TestSlowNodeAnswersLate(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 16, 1)
 	c.Slow(4, 5*time.Millisecond)
 	c.Run(2 * time.Minute)
@@ -90,6 +92,7 @@ func TestSlowNodeAnswersLate(t *testing.T) {
 
 // A slow node drops packets when its queue is full.
 func TestBacklogOfASlowNodeIsBounded(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 8, 1)
 	c.Slow(4, time.Minute)
 	for range 3 * slowBacklog {
@@ -105,6 +108,7 @@ func TestBacklogOfASlowNodeIsBounded(t *testing.T) {
 }
 
 func TestMendEndsOneCutOnly(t *testing.T) {
+	t.Parallel()
 	c := formed(t, 4, 1)
 	c.CutBoth([]int{0}, []int{1, 2})
 	c.Mend([]int{0}, []int{1})

@@ -97,6 +97,7 @@ func after(lab *sim.Lab, has func(*sim.Node) bool) (times []time.Duration) {
 // of roots.
 func TestFactsAtRestCostTheirRootsAlone(t *testing.T) {
 	testsize.Large(t)
+	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 100, Seed: 1})
 	rest := func() float64 {
 		lab.Advance(time.Minute)
@@ -119,6 +120,7 @@ func TestFactsAtRestCostTheirRootsAlone(t *testing.T) {
 
 // The earlier broadcasts of the writer never come, since they are older than the node.
 func TestANewNodeTakesTheNextWriteOfMetadataAtOnce(t *testing.T) {
+	t.Parallel()
 	const latency = 2 * time.Millisecond
 	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 1, Network: sim.Network{Latency: latency}})
 	set := func(value string) {

@@ -50,6 +50,7 @@ func dated(c *Cluster, node int, key string) time.Duration {
 // All nodes detect one wrong clock among several. Its node timestamps writes by the clocks of the
 // others, also while it is cut off. When the clock is corrected, the node uses it again.
 func TestOneWrongClockIsFound(t *testing.T) {
+	t.Parallel()
 	const day = 24 * time.Hour
 	for _, off := range []time.Duration{day, -day, 1830 * time.Second, 3 * time.Second} {
 		c, reports := skewed(t, 4, map[int]time.Duration{2: off})
@@ -77,6 +78,7 @@ func TestOneWrongClockIsFound(t *testing.T) {
 
 // Two nodes cannot tell whose clock is right: each reports the other, and both use the mean.
 func TestTwoNodesWithDifferentClocksUseTheMean(t *testing.T) {
+	t.Parallel()
 	c, reports := skewed(t, 2, map[int]time.Duration{1: time.Hour})
 	if want := []string{"0 of 1: 1h0m0s", "1 of 0: -1h0m0s"}; !slices.Equal(reports.all, want) {
 		t.Errorf("reported %q, want %q", reports.all, want)
@@ -94,6 +96,7 @@ func TestTwoNodesWithDifferentClocksUseTheMean(t *testing.T) {
 // A value with a TTL lasts equally long at both of two members, whatever their clocks show and
 // whichever of them wrote it.
 func TestValuesExpireTogetherAtTwoMembers(t *testing.T) {
+	t.Parallel()
 	for _, off := range []time.Duration{10 * time.Second, time.Minute, -1830 * time.Second} {
 		c, _ := skewed(t, 2, map[int]time.Duration{1: off})
 		for writer := range 2 {
@@ -117,6 +120,7 @@ func TestValuesExpireTogetherAtTwoMembers(t *testing.T) {
 
 // Clocks that differ only a little are not reported as wrong.
 func TestSmallDifferencesOfClocksDoNotMatter(t *testing.T) {
+	t.Parallel()
 	_, reports := skewed(t, 3, map[int]time.Duration{1: time.Second, 2: -900 * time.Millisecond})
 	if len(reports.all) > 0 {
 		t.Errorf("reported %q", reports.all)
@@ -126,6 +130,7 @@ func TestSmallDifferencesOfClocksDoNotMatter(t *testing.T) {
 // The clock of a host is eight hours ahead, and is then corrected. However many members there are, and
 // however long they had to forget the value, it is shown until its time.
 func TestExpiryByAWrongClockIsNotFinal(t *testing.T) {
+	t.Parallel()
 	for nodes := 1; nodes <= 3; nodes++ {
 		for _, wrongFor := range []time.Duration{time.Second, 10 * time.Minute} {
 			c, _ := skewed(t, nodes, nil)
@@ -147,6 +152,7 @@ func TestExpiryByAWrongClockIsNotFinal(t *testing.T) {
 // A host boots with a wrong clock. From the moment of its join, it dates and expires values by the time of
 // the cluster.
 func TestANodeThatJoinsTakesTheTimeOfTheCluster(t *testing.T) {
+	t.Parallel()
 	for _, off := range []time.Duration{8 * time.Hour, -8 * time.Hour} {
 		joined := false
 		c := newCluster(t, Options{Nodes: 4, Seed: 1, Observe: func(node int, _ time.Duration, e *core.Event) {
@@ -183,6 +189,7 @@ func TestANodeThatJoinsTakesTheTimeOfTheCluster(t *testing.T) {
 
 // The clock of a running member is set back. What it writes next lasts for its TTL.
 func TestAClockThatIsSetBackDoesNotShortenATTL(t *testing.T) {
+	t.Parallel()
 	c, _ := skewed(t, 3, nil)
 	c.Skew(2, -8*time.Hour)
 	c.Step(2, &core.Write{Change: facts.Change{Key: "k", TTL: time.Hour}})
@@ -196,6 +203,7 @@ func TestAClockThatIsSetBackDoesNotShortenATTL(t *testing.T) {
 
 // When the monotonic clock jumps ahead, the wall clock seems to step back. It is right all the same.
 func TestAJumpOfTheMonotonicClockExpiresNothing(t *testing.T) {
+	t.Parallel()
 	c, _ := skewed(t, 3, nil)
 	c.Step(2, &core.Write{Change: facts.Change{Key: "k", TTL: time.Hour}})
 	c.CutBoth([]int{2}, []int{0, 1})

@@ -207,6 +207,7 @@ func (f *fleet) check(day int) {
 
 // Probes are 180 times as far apart as in a LAN, so that a week takes seconds. Retention and cleanup keep their times.
 func TestAFleetDoesNotGrowWithItsAge(t *testing.T) {
+	t.Parallel()
 	if *weeks == 0 {
 		t.Skip("make fleet runs it")
 	}
