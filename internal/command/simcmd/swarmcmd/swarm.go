@@ -50,6 +50,10 @@ var ErrFailed = errors.New("swarm failed")
 // other things to do.
 const patience = 2 * time.Minute
 
+// gcPercent is the default of GOGC. A run allocates much and keeps little, so fewer collections
+// save CPU time at a modest cost in memory.
+const gcPercent = 800
+
 // Validate is called by kong after parsing.
 func (s *Swarm) Validate() error {
 	_, err := seedOf(s.Seed)
@@ -85,6 +89,9 @@ func (s *Swarm) Run(ctx context.Context, app *kong.Kong) error {
 	seed, err := seedOf(s.Seed)
 	if err != nil {
 		return err
+	}
+	if os.Getenv("GOGC") == "" {
+		defer debug.SetGCPercent(debug.SetGCPercent(gcPercent))
 	}
 	begun := time.Now()
 	total, found := s.search(ctx, app.Stderr, seed)
