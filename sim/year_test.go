@@ -11,7 +11,11 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
+	"github.com/hearsay-gossip/hearsay/sim/internal/storage"
 	"github.com/hearsay-gossip/hearsay/view"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -27,21 +31,35 @@ var (
 const (
 	hostOnDisk, hostInMemory           = 200, 1000
 	forgottenOnDisk, forgottenInMemory = 40, 200
-	forgottenMax                       = 10_000
 )
 
 // fleet is a cluster whose hosts come and go.
 type fleet struct {
-	t     *testing.T
+	size, weeks  int
+	forgottenMax int  // how many forgotten deletions a store keeps
+	hasVeteran   bool // the first host is never replaced, so that a slow leak adds up there
+
+	t     testing.TB
 	lab   *sim.Lab
 	drawn *rand.Rand
-	size  int
 	hosts []int
 	made  int
 	heard int // messages, at all hosts
 
 	disk, memory int // the most that a host has taken, in bytes
+	forgotten    int // the most forgotten deletions that a host has kept
 }
+
+// limitedStores is a [storage.Keeper] that only sets the limits of stores. Its nodes have no disks.
+type limitedStores facts.Limits
+
+var _ storage.Keeper = limitedStores{}
+
+func (l limitedStores) FactLimits() facts.Limits               { return facts.Limits(l) }
+func (limitedStores) Save(int)                                 {}
+func (limitedStores) Started(int, time.Duration, member.Epoch) {}
+func (limitedStores) Stopping(int, time.Duration)              {}
+func (limitedStores) Stepped(int, time.Duration, *core.Output) {}
 
 // add starts a host, which publishes a service, takes a lease, and counts itself.
 func (f *fleet) add() {
@@ -59,8 +77,11 @@ func (f *fleet) add() {
 	f.lab.Advance(time.Second)
 }
 
-// remove ends the oldest host, so that none sees more than three days of the fleet's life.
+// remove ends the oldest host other than the veteran. Such a host lives for about three days.
 func (f *fleet) remove(gracefully bool) {
+	if f.hasVeteran {
+		f.hosts[0], f.hosts[1] = f.hosts[1], f.hosts[0]
+	}
 	if gracefully {
 		must(f.t, f.lab.Node(f.hosts[0]).Leave())
 		f.lab.Advance(time.Second)
@@ -140,7 +161,7 @@ type saved struct {
 	forgotten           int
 }
 
-func (s *saved) add(t *testing.T, record []byte) {
+func (s *saved) add(t testing.TB, record []byte) {
 	s.bytes += len(record)
 	head := map[byte]int{'w': 1, 'c': 13}[record[0]]
 	for record = record[head:]; len(record) > 0; {
@@ -183,7 +204,8 @@ func (f *fleet) weigh(host int) load {
 	}
 	const rounds = 400_000 // the memory for rounds and exchanges
 	f.disk, f.memory = max(f.disk, disk.bytes), max(f.memory, memory+store)
-	if disk.forgotten > forgottenMax || disk.vector > f.made ||
+	f.forgotten = max(f.forgotten, disk.forgotten)
+	if disk.forgotten > f.forgottenMax || disk.vector > f.made ||
 		disk.bytes > 2*disk.entryBytes+hostOnDisk*f.made+forgottenOnDisk*disk.forgotten ||
 		store > rounds+hostInMemory*f.made+forgottenInMemory*disk.forgotten {
 		f.t.Errorf("after %d hosts, a store takes %d bytes of memory, and saves %+v", f.made, store, disk)
@@ -205,22 +227,46 @@ func (f *fleet) check(day int) {
 	}
 }
 
-// Probes are 180 times as far apart as in a LAN, so that a week takes seconds. Retention and cleanup keep their times.
 func TestAFleetDoesNotGrowWithItsAge(t *testing.T) {
-	t.Parallel()
 	if *weeks == 0 {
 		t.Skip("make fleet runs it")
 	}
+	for name, hasVeteran := range map[string]bool{"replaced": false, "veteran": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			// The default limit of forgotten deletions would take most of a year to reach.
+			f := &fleet{t: t, size: *fleetSize, weeks: *weeks, forgottenMax: 50 * *weeks, hasVeteran: hasVeteran}
+			f.run()
+			if f.forgotten < f.forgottenMax {
+				t.Errorf("stores kept at most %d forgotten deletions, and never reached their limit of %d", f.forgotten, f.forgottenMax)
+			}
+		})
+	}
+}
+
+// BenchmarkAYearOfAFleet logs the figures of docs/reference/benchmarks.md. Run it with -v.
+func BenchmarkAYearOfAFleet(b *testing.B) {
+	testsize.Large(b)
+	for b.Loop() {
+		f := &fleet{t: b, size: 50, weeks: 52, forgottenMax: 10_000}
+		f.run()
+	}
+}
+
+// run plays all weeks, and compares the last month with the first two. Probes are 180 times as far apart as in a LAN,
+// so that a week takes seconds. Retention and cleanup keep their times.
+func (f *fleet) run() {
+	t := f.t
 	timing := core.LAN()
 	timing.ProbePeriod, timing.SuspicionMax, timing.HealPeriod = 3*time.Minute, 10*time.Minute, 15*time.Minute
-	f := &fleet{t: t, size: *fleetSize, drawn: rand.New(rand.NewPCG(1, 2))}
-	f.lab = sim.Prepare(t, sim.Options{Nodes: f.size * (1 + 4**weeks), Seed: 1, Timing: timing})
+	f.drawn = rand.New(rand.NewPCG(1, 2))
+	f.lab = sim.Prepare(t, sim.Options{Nodes: f.size * (1 + 4*f.weeks), Seed: 1, Timing: timing, Watch: limitedStores{Forgotten: f.forgottenMax}})
 	for range f.size {
 		f.add()
 	}
-	month := min(4, (*weeks-1)/2) // weeks
+	month := min(4, (f.weeks-1)/2) // weeks
 	second, last := load{}, load{}
-	for week := range *weeks {
+	for week := range f.weeks {
 		most := load{}
 		for day := 7 * week; day < 7*week+7; day++ {
 			f.live(day)
@@ -230,7 +276,7 @@ func TestAFleetDoesNotGrowWithItsAge(t *testing.T) {
 		}
 		t.Logf("week %d, %d hosts so far: %v; in all %d kB on disk, %d kB in memory", week+1, f.made, most, f.disk/1000, f.memory/1000)
 		switch {
-		case week >= *weeks-month:
+		case week >= f.weeks-month:
 			last.raise(most)
 		case week < 2*month:
 			second.raise(most)
