@@ -38,6 +38,7 @@
 //	marks.go      marker: counts situations that some runs must reach
 //	damage.go     damage: checks that nodes drop damaged packets
 //	talk.go       talk: messages, queries and answers
+//	directs.go    directs: messages to one member
 //	history.go    history: all writes of shared facts, and what each process has of them
 //	values.go     values: checks the entries of stores, and when values end
 //	cleanup.go    cleanup: checks what stores forget, and when

@@ -68,6 +68,7 @@ func (d *drawing) failures(limits Limits) {
 		d.mayhem(limits)
 	}
 	d.apart("late paths").latePaths()
+	d.apart("direct messages").directs()
 }
 
 // mayhem draws extreme settings, and faults of many kinds that overlap.

@@ -9,8 +9,9 @@ import (
 
 // The acts of a workload that send messages or queries.
 const (
-	send = "send"
-	ask  = "ask"
+	send   = "send"    // calls Broadcast
+	sendTo = "send-to" // calls Send
+	ask    = "ask"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 
 // lenMax bounds what an act writes.
 func (w *Write) lenMax() int {
-	if w.Do == send || w.Do == ask {
+	if w.Do == send || w.Do == sendTo || w.Do == ask {
 		return broadcast.MessageSizeDefault
 	}
 	return 1 << 16
@@ -76,6 +77,34 @@ func (d *drawing) talk(sunny bool) {
 		for range 8 {
 			say(Write{At: at + d.between(0, 10*time.Second), Node: d.node(), Len: largeMin + d.below(largeMax-largeMin)})
 		}
+	}
+}
+
+// directs draws calls of Send for one schedule in three. Half of the calls are made around the beginning
+// of a fault, so that the fault hits messages that are on their way.
+func (d *drawing) directs() {
+	s := d.s
+	if !d.percent(33) {
+		return
+	}
+	for range 1 + d.below(30) {
+		w := Write{At: d.at(), Node: d.node(), Do: sendTo, About: d.node(), Len: d.below(1500)}
+		if len(s.Faults) > 0 && d.percent(50) {
+			fault := &s.Faults[d.below(len(s.Faults))]
+			offset := d.scale(100*time.Microsecond, time.Second)
+			if d.percent(50) {
+				offset = -offset
+			}
+			w.At = min(max(fault.At+offset, 0), s.Horizon)
+			w.About = cmp.Or(fault.Node, w.About)
+		}
+		switch {
+		case d.percent(15):
+			w.Len = largeMin + d.below(largeMax-largeMin)
+		case d.percent(15):
+			w.Count = 2 + d.below(50)
+		}
+		s.Workload = append(s.Workload, w)
 	}
 }
 

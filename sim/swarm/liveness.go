@@ -20,6 +20,7 @@ type liveness struct {
 	tale      *Tale // nil if none is written
 	faults    *faults
 	talk      *talk
+	directs   *directs
 	workload  *workload
 	discovery *discovery
 	firstSync *firstSync
@@ -61,7 +62,7 @@ func (lv *liveness) run() {
 	if !lv.pass(max(underWay, lv.s.patience(), lv.s.backlog()-lv.healed)) || !lv.settles(lv.s.patience()) || !lv.agrees(limit) {
 		return
 	}
-	if !lv.savesLastWrite() {
+	if !lv.savesLastWrite() || !lv.endsAllSends() {
 		return
 	}
 	if lv.talk.said.Any() && !lv.hearsLastMessages() {
@@ -144,6 +145,24 @@ func (lv *liveness) savesLastWrite() bool {
 	wait := sharing.durability.claims[len(sharing.durability.claims)-1].wait
 	if !lv.await(copiesWait, func() bool { return wait.Outcome == copies.Reached }) && lv.goesOn() {
 		lv.checker.Fail(check.S1, writer, "long after the faults its write does not get its copies")
+	}
+	return lv.goesOn()
+}
+
+// endsAllSends checks that no call of Send waits for ever, and that a new call succeeds (L6). It does nothing
+// in a run without such calls.
+func (lv *liveness) endsAllSends() bool {
+	if len(lv.directs.calls) == 0 {
+		return true
+	}
+	last := lv.directs.send(lv.pick(5), lv.pick(6), int(lv.s.Seed%(2*largeMin)))
+	lv.await(lv.s.patience(), func() bool { return lv.directs.firstWaiting(lv.core) == nil })
+	switch waiting := lv.directs.firstWaiting(lv.core); {
+	case !lv.goesOn():
+	case waiting != nil:
+		lv.directs.fail(check.L6, waiting, "still waits long after the faults")
+	case last.state != callSucceeded:
+		lv.directs.fail(check.L6, last, "fails long after the faults")
 	}
 	return lv.goesOn()
 }

@@ -29,6 +29,7 @@ type run struct {
 	marker    *marker
 	damage    *damage
 	talk      *talk
+	directs   *directs
 	history   *history
 	cleanup   *cleanup
 	firstSync *firstSync
@@ -117,11 +118,12 @@ func (r *run) connect(cfg config) {
 		play: p, roster: r.roster, marker: r.marker, said: r.said,
 		replies: make(map[reply]bool), mended: make([]uint64, slots),
 	}
-	r.workload = &workload{play: p, roster: r.roster, talk: r.talk, sharing: r.sharing, discovery: r.discovery}
+	r.directs = &directs{play: p, roster: r.roster, said: r.said}
+	r.workload = &workload{play: p, roster: r.roster, talk: r.talk, directs: r.directs, sharing: r.sharing, discovery: r.discovery}
 	r.faults.overload = &overload{play: p, roster: r.roster, workload: r.workload}
 
 	r.liveness = &liveness{
-		play: p, roster: r.roster, tale: tale, faults: r.faults, talk: r.talk,
+		play: p, roster: r.roster, tale: tale, faults: r.faults, talk: r.talk, directs: r.directs,
 		workload: r.workload, discovery: r.discovery, firstSync: r.firstSync,
 	}
 }
@@ -236,6 +238,7 @@ func (r *run) Stopping(slot int, now time.Duration) {
 	r.roster.stopping(slot, now)
 	r.metadata.Stopping(slot, now)
 	r.said.Stopping(slot)
+	r.directs.stopping(slot)
 	r.cleanup.look(r.history.running[slot])
 	r.firstSync.stopping(slot)
 	r.disks.stopping(slot)
@@ -263,6 +266,7 @@ func (r *run) Stepped(slot int, now time.Duration, out *core.Output) {
 	r.sharing.stepped(slot)
 	r.disks.stepped(slot)
 	r.talk.stepped(slot, out)
+	r.directs.stepped(slot, out)
 	r.discovery.stepped(slot, out)
 	r.damage.stepped(slot)
 	r.marker.stepped(slot, out)

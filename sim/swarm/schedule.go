@@ -52,10 +52,10 @@ type Network struct {
 type Write struct {
 	At    Duration `json:"at"`
 	Node  int      `json:"node"`
-	Do    string   `json:"do"` // put, delete, retire, send, ask, share, erase, or an act of drawservices.go
+	Do    string   `json:"do"` // put, delete, retire, send, send-to, ask, share, erase, or an act of drawservices.go
 	Key   string   `json:"key,omitempty"`
 	Len   int      `json:"len,omitempty"`   // of the value or payload
-	About int      `json:"about,omitempty"` // the member to retire, if it is dead
+	About int      `json:"about,omitempty"` // the member to retire, if it is dead, or to send to
 	Count int      `json:"count,omitempty"` // of the messages sent at once; 0: 1
 	// Ordered messages come after all earlier ones of their node.
 	Ordered bool `json:"ordered,omitempty"`
@@ -232,7 +232,7 @@ func (s *Schedule) Validate() error {
 		case register, deregister, pass, warn, fail, maintain:
 			ofNode := w.Key == "" && w.Do == maintain
 			want(ofNode || instanceID.MatchString(w.Key), "%s: key %q, want one of the letters %s and a number", what, w.Key, serviceNames)
-		case retire:
+		case retire, sendTo:
 			node(what, w.About)
 		default:
 			want(false, "%s: cannot %q", what, w.Do)

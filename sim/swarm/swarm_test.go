@@ -195,6 +195,7 @@ func TestWrongSchedulesAreErrors(t *testing.T) {
 		"act":      func(s *Schedule) { s.Workload = []Write{{Node: 1, Do: "sing"}} },
 		"burst":    func(s *Schedule) { s.Workload = []Write{{Node: 1, Do: send, Count: burstMax + 1}} },
 		"message":  func(s *Schedule) { s.Workload = []Write{{Node: 1, Do: send, Len: 5 << 20}} },
+		"receiver": func(s *Schedule) { s.Workload = []Write{{Node: 1, Do: sendTo}} },
 		"retire":   func(s *Schedule) { s.Workload = []Write{{Node: 1, Do: retire}} },
 		"leftover": func(s *Schedule) { s.Leftovers = []Leftover{{Node: 1, As: "sad"}} },
 		"core":     func(s *Schedule) { s.Leftovers = []Leftover{{1, "cut"}, {2, "cut"}, {3, "cut"}} },

@@ -132,6 +132,9 @@ func (t *talk) stepped(slot int, out *core.Output) {
 				t.missed += uint64(e.Count)
 			}
 		case effect.MessageReceived:
+			if e.Direct {
+				continue
+			}
 			t.oracle.Received(slot, binary.BigEndian.Uint64(e.Value))
 			if pulled := t.c.Machine(slot).Broadcasts().Repaired; pulled > t.mended[slot] {
 				t.mended[slot] = pulled

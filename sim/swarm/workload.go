@@ -11,6 +11,7 @@ type workload struct {
 	*play
 	roster    *roster
 	talk      *talk
+	directs   *directs
 	sharing   *sharing
 	discovery *discovery
 }
@@ -45,6 +46,10 @@ func (wl *workload) act(w *Write) {
 	case send:
 		for range max(w.Count, 1) {
 			wl.talk.send(slot, w.Len, w.Ordered)
+		}
+	case sendTo:
+		for range max(w.Count, 1) {
+			wl.directs.send(slot, wl.roster.slots[w.About-1], w.Len)
 		}
 	case ask:
 		wl.talk.ask(slot, w.Len)
