@@ -3,6 +3,7 @@ package rotation
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -17,12 +18,13 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(testseed.Tests{M: m}) }
 
 // cluster is a cluster of real nodes on a network in memory, inside a bubble of
 // testing/synctest.
@@ -59,7 +61,7 @@ type node struct {
 }
 
 func newCluster(t *testing.T, size int, changes ...func(*hearsay.Config)) *cluster {
-	c := &cluster{t: t, changes: changes, drawn: rand.New(rand.NewPCG(1, 2))}
+	c := &cluster{t: t, changes: changes, drawn: rand.New(rand.NewPCG(testseed.Shift[uint64](1), 2))}
 	c.network = mem.NewNetwork(mem.Options{
 		Latency: func(_, _ netip.AddrPort) time.Duration { return time.Millisecond },
 		Ignore:  c.walled,
@@ -124,8 +126,10 @@ func (c *cluster) start(i int) {
 	for _, change := range c.changes {
 		change(&cfg)
 	}
-	cfg.Identity = seal.IdentityFromSeed([32]byte{byte(i), byte(i >> 8), 1})
-	cfg.Logger, cfg.RandomSeed = slog.New(slog.DiscardHandler), uint64(i)+1
+	identity := [32]byte{byte(i), byte(i >> 8), 1}
+	binary.BigEndian.PutUint64(identity[8:], testseed.Shift[uint64](0))
+	cfg.Identity = seal.IdentityFromSeed(identity)
+	cfg.Logger, cfg.RandomSeed = slog.New(slog.DiscardHandler), testseed.Shift(uint64(i)+1)
 	if i > 0 {
 		cfg.Seeds = []string{addrOf(0).String()}
 	} else if len(c.nodes) > 1 {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -74,7 +75,7 @@ type judged struct {
 
 func newJudged(t *testing.T, size int, seed uint64) *judged {
 	j := &judged{
-		cluster: newCluster(t, size), dice: rand.New(rand.NewPCG(seed, 0)), began: time.Now(),
+		cluster: newCluster(t, size), dice: rand.New(rand.NewPCG(testseed.Shift(seed), 0)), began: time.Now(),
 		runs: make([]*hearsay.Node, size), data: make([]*oracle.Data, size),
 	}
 	j.oracle = oracle.New(j, size, oracle.Bounds{}, j.violated)

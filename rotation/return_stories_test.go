@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
@@ -18,7 +19,7 @@ import (
 func TestNothingThatAnExpelledNodeWritesAfterwardsGetsIn(t *testing.T) {
 	for seed := range schedules() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { playReturns(t, rand.New(rand.NewPCG(seed, 7))) })
+			synctest.Test(t, func(t *testing.T) { playReturns(t, rand.New(rand.NewPCG(testseed.Shift(seed), 7))) })
 		})
 	}
 }

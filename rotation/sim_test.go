@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -75,11 +76,11 @@ func slowTiming() core.Timing {
 }
 
 func newPlayWith(t *testing.T, timing core.Timing, size, further int, seed uint64) *play {
-	p := &play{t: t, drawn: rand.New(rand.NewPCG(seed, 1))}
+	p := &play{t: t, drawn: rand.New(rand.NewPCG(testseed.Shift(seed), 1))}
 	for range size + further {
 		p.hosts = append(p.hosts, &host{disk: seal.DevRing("test"), met: make(map[member.NodeID]sim.Member)})
 	}
-	p.lab = sim.Prepare(t, sim.Options{Nodes: size + further, Seed: seed, Meddle: p, Timing: timing})
+	p.lab = sim.Prepare(t, sim.Options{Nodes: size + further, Seed: testseed.Shift(seed), Meddle: p, Timing: timing})
 	p.lab.OnStart(p.start)
 	for i := range size {
 		p.lab.Start(i)

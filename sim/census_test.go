@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
@@ -153,7 +154,7 @@ func TestASpotFleetNeedsNoOperator(t *testing.T) {
 	t.Parallel()
 	const size = 6
 	lab := sim.Prepare(t, sim.Options{Nodes: size + size/2**spotHours, Seed: 3, Timing: forgetfulLAN()})
-	drawn, made := rand.New(rand.NewPCG(3, 4)), 0
+	drawn, made := rand.New(rand.NewPCG(testseed.Shift[uint64](3), 4)), 0
 	var hosts []int
 	fill := func() {
 		for ; len(hosts) < size; made++ {

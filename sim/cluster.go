@@ -157,6 +157,7 @@ func NewCluster(opts Options) (*Cluster, error) {
 	if err := opts.Timing.Validate(); err != nil {
 		return nil, err
 	}
+	opts.Seed = shiftSeed(opts.Seed)
 	c := &Cluster{
 		seed: opts.Seed, opts: opts, net: newNetwork(opts.Nodes, opts.Network),
 		rand: stream(opts.Seed, "schedule"), addrs: make(map[netip.AddrPort]int),

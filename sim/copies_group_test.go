@@ -9,6 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/copies"
 	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -25,7 +26,7 @@ type commits struct {
 }
 
 func newCommits(t *testing.T, latency time.Duration) *commits {
-	c := &commits{t: t, random: rand.New(rand.NewPCG(1, 1))}
+	c := &commits{t: t, random: rand.New(rand.NewPCG(testseed.Shift[uint64](1), 1))}
 	c.Lab = sim.New(t, sim.Options{Nodes: 10, Seed: 1, KeepDisk: true, Meddle: c, Network: sim.Network{Latency: latency}})
 	c.Advance(10 * time.Second)
 	return c

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/draw"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
@@ -101,7 +102,7 @@ func TestCorpusFaults(t *testing.T) {
 
 func faults(t *testing.T, seed uint64) {
 	t.Helper()
-	r := stream(seed, "faults")
+	r := stream(testseed.Shift(seed), "faults")
 	below := func(n int) int { return draw.Below(r, n) }
 	n := 2 + below(30)
 	c := newCluster(t, Options{Nodes: n, Seed: seed, Network: Network{

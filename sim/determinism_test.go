@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
@@ -58,7 +59,8 @@ func TestMain(m *testing.M) {
 		fmt.Printf("%d %016x\n", seed, eventful(nil, seed))
 		return
 	}
-	os.Exit(m.Run())
+	shiftSeed = testseed.Shift[uint64]
+	os.Exit(testseed.Tests{M: m}.Run())
 }
 
 var rewrite = flag.Bool("rewrite", false, "write the hashes of this build to testdata/hashes.txt")

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -148,6 +149,7 @@ func TestAgreementIsNoticedWithoutAnEvent(t *testing.T) {
 }
 
 func TestFailureShowsTheClusterAndHowToReplayIt(t *testing.T) {
+	t.Setenv(testseed.Variable, "0") // the output names the seed
 	r := failing(t, func(tb TB) {
 		l := New(tb, Options{Nodes: 6, Seed: 77})
 		l.Cut(Span(0, 3), Span(3, 6))

@@ -11,6 +11,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
+// shiftSeed maps [Options.Seed] to the random seed of a cluster. Only the tests of this package replace it,
+// to check that they pass with any seed.
+var shiftSeed = func(seed uint64) uint64 { return seed }
+
 // stream returns the generator of one name under a random seed. Each purpose has its own generator,
 // so that removing one fault does not change the others.
 func stream(seed uint64, name string) *rand.Rand {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
@@ -259,7 +260,7 @@ func (f *fleet) run() {
 	t := f.t
 	timing := core.LAN()
 	timing.ProbePeriod, timing.SuspicionMax, timing.HealPeriod = 3*time.Minute, 10*time.Minute, 15*time.Minute
-	f.drawn = rand.New(rand.NewPCG(1, 2))
+	f.drawn = rand.New(rand.NewPCG(testseed.Shift[uint64](1), 2))
 	f.lab = sim.Prepare(t, sim.Options{Nodes: f.size * (1 + 4*f.weeks), Seed: 1, Timing: timing, Watch: limitedStores{Forgotten: f.forgottenMax}})
 	for range f.size {
 		f.add()

@@ -6,12 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 func outcome(t *testing.T, cell Cell, strategy string, seeds int) Outcome {
 	t.Helper()
-	o, err := Run(cell, strategy, 1, seeds)
+	o, err := Run(cell, strategy, testseed.Shift[uint64](1), seeds)
 	if err != nil {
 		t.Fatal(err)
 	}

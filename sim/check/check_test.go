@@ -9,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
@@ -18,6 +19,7 @@ import (
 // watched returns a cluster with a checker on it.
 func watched(t *testing.T, opts sim.Options) (*sim.Cluster, *Checker) {
 	t.Helper()
+	opts.Seed = testseed.Shift(opts.Seed)
 	checker := New(opts.Seed, core.LAN())
 	opts.Watch = checker
 	c, err := sim.NewCluster(opts)
@@ -193,7 +195,7 @@ func TestFirstViolationIsKept(t *testing.T) {
 	_, checker := formed(t, 3)
 	checker.Panicked(1, time.Second, "one")
 	checker.Panicked(2, 2*time.Second, "two")
-	if got, want := checker.Violation().Error(), "invariant X1 violated: seed 1, time 1.000000 s, node 2: panic: one"; got != want {
+	if got, want := checker.Violation().Error(), fmt.Sprintf("invariant X1 violated: seed %d, time 1.000000 s, node 2: panic: one", checker.seed); got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

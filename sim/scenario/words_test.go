@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -24,7 +25,7 @@ import (
 func options(t *testing.T, text string) Options {
 	t.Helper()
 	s := parse(t, text)
-	return Options{Script: s, Seed: 1, Timing: s.Profile().Timing(), Network: s.Network(s.Profile())}
+	return Options{Script: s, Seed: testseed.Shift[uint64](1), Timing: s.Profile().Timing(), Network: s.Network(s.Profile())}
 }
 
 // play runs a script that meets all of its own expectations.
@@ -285,7 +286,7 @@ func TestSameSeedSameRunOnAnyNumberOfJobs(t *testing.T) {
 	}
 	hashes := make(map[uint64]bool)
 	for i := range one {
-		if one[i].Seed != uint64(i+1) || !reflect.DeepEqual(one[i], many[i]) {
+		if one[i].Seed != opts.Seed+uint64(i) || !reflect.DeepEqual(one[i], many[i]) {
 			t.Errorf("seed %d: %+v and %+v", i+1, one[i], many[i])
 		}
 		hashes[one[i].Hash] = true
@@ -425,14 +426,14 @@ func TestViolationEndsTheRun(t *testing.T) {
 	opts.Script.lines[0].action = broken{}
 	res, err := Run(t.Context(), opts)
 	var violation *check.Violation
-	if !errors.As(err, &violation) || violation.Invariant != check.X1 || violation.Seed != 1 || !strings.Contains(err.Error(), "(script time 1.0") {
+	if !errors.As(err, &violation) || violation.Invariant != check.X1 || violation.Seed != opts.Seed || !strings.Contains(err.Error(), "(script time 1.0") {
 		t.Fatalf("error %v", err)
 	}
 	if res == nil || res.Length != time.Second {
 		t.Errorf("result %+v", res)
 	}
 	results, err := RunSeeds(t.Context(), opts, 5, 2, nil)
-	if len(results) != 1 || !errors.As(err, &violation) || violation.Seed != 1 {
+	if len(results) != 1 || !errors.As(err, &violation) || violation.Seed != opts.Seed {
 		t.Errorf("%d results, error %v", len(results), err)
 	}
 }
@@ -468,7 +469,7 @@ func TestProfilesAreNamed(t *testing.T) {
 func TestViewsThatAreRightForAMomentAreNoCluster(t *testing.T) {
 	for seed := range uint64(8) {
 		opts := options(t, "nodes 4\nlatency 1m\nat 1s end")
-		opts.Seed = seed
+		opts.Seed = testseed.Shift(seed)
 		if _, err := Run(t.Context(), opts); !errors.Is(err, ErrNotFormed) {
 			t.Errorf("seed %d: error %v, want %v", seed, err, ErrNotFormed)
 		}

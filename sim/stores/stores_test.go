@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 	"github.com/hearsay-gossip/hearsay/sim/swarm"
@@ -17,7 +18,7 @@ import (
 func TestStoresKeepTheirPromises(t *testing.T) {
 	testsize.Slow(t)
 	const plans = 40
-	sum := Search(Draw, 1, plans)
+	sum := Search(Draw, testseed.Shift[swarm.Seed](1), plans)
 	if sum.Found != nil {
 		t.Error(sum.Found)
 	}
@@ -98,7 +99,7 @@ func TestShrinkingLeavesWhatMatters(t *testing.T) {
 func TestUnsentWritesArriveAfterALongAbsence(t *testing.T) {
 	at := func(seconds int) swarm.Duration { return swarm.Duration(time.Duration(seconds) * time.Second) }
 	for i, away := range [][]int{{4}, {4, 5}, {4}, {4, 5}} {
-		plan := &Plan{Seed: 1, Nodes: 3 + len(away), Payload: 1400, Offline: at(60), Horizon: at(400), Acts: []Act{
+		plan := &Plan{Seed: testseed.Shift[swarm.Seed](1), Nodes: 3 + len(away), Payload: 1400, Offline: at(60), Horizon: at(400), Acts: []Act{
 			{At: at(20), Do: Put, Node: 4, Key: "known"},
 			{At: at(25), Do: Put, Node: 1, Key: "short-lived"},
 			{At: at(30), Do: Cut, Side: away, For: at(360)},

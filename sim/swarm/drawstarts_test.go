@@ -4,6 +4,7 @@ import (
 	"flag"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 )
@@ -14,7 +15,7 @@ func TestFirstStartsKeepTheGuarantees(t *testing.T) {
 	testsize.Slow(t)
 	checked := 0
 	for seed := range Seed(*starts) {
-		result, err := Run(drawKind(seed, Limits{}, (*drawing).firstStarts), Options{})
+		result, err := Run(drawKind(testseed.Shift(seed), Limits{}, (*drawing).firstStarts), Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

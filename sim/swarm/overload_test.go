@@ -5,6 +5,7 @@ import (
 	"flag"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 )
@@ -19,7 +20,7 @@ func TestOverloads(t *testing.T) {
 	testsize.Slow(t)
 	total := &Total{Faults: make(map[Op]int)}
 	runs := cmp.Or(*overloadRuns, testsize.Pick(2, 2, 8))
-	for seed := Seed(*overloadSeed); total.Runs < runs; seed++ {
+	for seed := testseed.Shift(Seed(*overloadSeed)); total.Runs < runs; seed++ {
 		if !overloaded(seed) {
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
@@ -41,7 +42,7 @@ func TestDataFlowsAroundEachHalfFailure(t *testing.T) {
 	for _, op := range halfFailures {
 		in, out := Fault{ID: 1, To: host}, Fault{ID: 2, From: host}
 		for _, faults := range [][]Fault{{in}, {out}, {in, out}} {
-			s := &Schedule{Seed: 1, Nodes: 4, Seeds: 1, Preset: "LAN", Horizon: 70 * second, Faults: slices.Clone(faults)}
+			s := &Schedule{Seed: testseed.Shift[Seed](1), Nodes: 4, Seeds: 1, Preset: "LAN", Horizon: 70 * second, Faults: slices.Clone(faults)}
 			for i := range s.Faults {
 				f := &s.Faults[i]
 				f.Op, f.At, f.For = op, 20*second, s.Horizon

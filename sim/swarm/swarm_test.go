@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim/check"
 )
@@ -25,7 +26,7 @@ const testRuns = 30
 // Random schedules break nothing. The command sim swarm runs more of them.
 func TestSwarm(t *testing.T) {
 	testsize.Slow(t)
-	s := Swarm{Seed: 1, Runs: testRuns, Limits: small, Workers: 2, Twice: 10, Done: func(o Outcome) {
+	s := Swarm{Seed: testseed.Shift[Seed](1), Runs: testRuns, Limits: small, Workers: 2, Twice: 10, Done: func(o Outcome) {
 		if v := o.Result.Violation; v != nil {
 			t.Error(v)
 		}
@@ -47,7 +48,7 @@ func TestSwarm(t *testing.T) {
 // Agents with services, restarted from kept, old and empty disks, give no wrong answer.
 func TestSwarmWithServices(t *testing.T) {
 	testsize.Large(t)
-	s := Swarm{Seed: 26, Runs: testRuns, Limits: Limits{Nodes: 6, Horizon: small.Horizon, Services: true}, Workers: 2, Twice: 10, Done: func(o Outcome) {
+	s := Swarm{Seed: testseed.Shift[Seed](26), Runs: testRuns, Limits: Limits{Nodes: 6, Horizon: small.Horizon, Services: true}, Workers: 2, Twice: 10, Done: func(o Outcome) {
 		if v := o.Result.Violation; v != nil || !o.Schedule.hasServices() {
 			t.Errorf("seed %v: %v", o.Schedule.Seed, v)
 		}
@@ -109,7 +110,7 @@ func TestMain(m *testing.M) {
 		fmt.Print(hashes())
 		return
 	}
-	os.Exit(m.Run())
+	os.Exit(testseed.Tests{M: m}.Run())
 }
 
 func hashes() string {
@@ -214,7 +215,7 @@ func TestWrongSchedulesAreErrors(t *testing.T) {
 // The random choices of a fault do not depend on other faults. Otherwise removing one fault would
 // change what the others do.
 func TestFaultsDoNotShareLuck(t *testing.T) {
-	s := &Schedule{Seed: 7, Nodes: 4, Seeds: 1, Preset: "LAN", Horizon: Duration(time.Minute), Faults: []Fault{
+	s := &Schedule{Seed: testseed.Shift[Seed](7), Nodes: 4, Seeds: 1, Preset: "LAN", Horizon: Duration(time.Minute), Faults: []Fault{
 		{ID: 5, At: Duration(5 * time.Second), Op: Loss, Share: 0.5, For: Duration(30 * time.Second)},
 	}}
 	alone, err := Run(s, Options{})
@@ -265,7 +266,7 @@ func TestShrinkLeavesWhatMatters(t *testing.T) {
 
 func TestTaleTellsTheEnd(t *testing.T) {
 	tale := &Tale{Keep: 50}
-	s := &Schedule{Seed: 7, Nodes: 3, Seeds: 1, Preset: "LAN", Horizon: Duration(30 * time.Second), Faults: []Fault{
+	s := &Schedule{Seed: testseed.Shift[Seed](7), Nodes: 3, Seeds: 1, Preset: "LAN", Horizon: Duration(30 * time.Second), Faults: []Fault{
 		{ID: 1, At: Duration(5 * time.Second), Op: Crash, Node: 2, For: Duration(10 * time.Second)},
 	}}
 	if _, err := Run(s, Options{Watch: tale}); err != nil {
