@@ -118,7 +118,7 @@ func (r *run) connect(cfg config) {
 		play: p, roster: r.roster, marker: r.marker, said: r.said,
 		replies: make(map[reply]bool), mended: make([]uint64, slots),
 	}
-	r.directs = &directs{play: p, roster: r.roster, said: r.said}
+	r.directs = &directs{play: p, roster: r.roster}
 	r.workload = &workload{play: p, roster: r.roster, talk: r.talk, directs: r.directs, sharing: r.sharing, discovery: r.discovery}
 	r.faults.overload = &overload{play: p, roster: r.roster, workload: r.workload}
 
