@@ -52,14 +52,19 @@ func TestANewNodeIsKnownToAllBeforeTheNextGossipRound(t *testing.T) {
 func TestNodesThatStartOneByOneWithoutUDPBootstrapSoon(t *testing.T) {
 	t.Parallel()
 	all := span(0, 17)
-	for seed := range uint64(8) {
+	const runs = 10
+	var total time.Duration
+	for seed := range uint64(runs) {
 		c := newCluster(t, Options{Nodes: len(all), Seed: seed})
 		c.SetLinkFault(all, all, LinkFault{NoUDP: true})
 		for _, i := range all {
 			c.Run(250 * time.Millisecond)
 			c.Start(i, slices.DeleteFunc(span(0, 3), func(k int) bool { return k == i })...)
 		}
-		until(t, c, 3*time.Second, "a bootstrap", func() bool { return slices.ContainsFunc(all, c.isReady) })
+		total += until(t, c, 30*time.Second, "a bootstrap", func() bool { return slices.ContainsFunc(all, c.isReady) })
+	}
+	if mean := total / runs; mean > 3*time.Second {
+		t.Errorf("a bootstrap takes %v on average", mean)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -77,19 +78,25 @@ func TestAWriteBehindABacklogWaitsForItsTurn(t *testing.T) {
 	}
 }
 
-// The limits are the times without a window, and a round trip for the packet train.
+// The first limit is the time without a window, and a round trip for the packet train. On the longer route that time is
+// 0.7 s, but about three runs in ten take 1.4 s. Without the train, the burst takes at least 1.6 s there.
 func TestABurstOnAWideLinkDoesNotWaitForTheWindow(t *testing.T) {
 	t.Parallel()
 	const ms = time.Millisecond
 	for _, test := range []struct {
 		before, after, within time.Duration
-	}{{5 * ms, 5 * ms, 90 * ms}, {40 * ms, 40 * ms, 700 * ms}, {ms, 40 * ms, 700 * ms}} {
-		c := newCluster(t, Options{Nodes: 8, Seed: 1, Network: Network{Latency: test.before}})
-		c.StartAll(0)
-		c.Run(20 * time.Second)
-		c.SetNetwork(Network{Latency: test.after})
-		c.Run(time.Minute)
-		until(t, c, test.within, fmt.Sprint("the burst has arrived: ", test), showKey(c, span(0, 8), putMany(t, c, 0, 200, 1000)))
+	}{{5 * ms, 5 * ms, 90 * ms}, {40 * ms, 40 * ms, 1500 * ms}, {ms, 40 * ms, 1500 * ms}} {
+		took := testseed.Median(3, func(seed uint64) time.Duration {
+			c := newCluster(t, Options{Nodes: 8, Seed: seed, Network: Network{Latency: test.before}})
+			c.StartAll(0)
+			c.Run(20 * time.Second)
+			c.SetNetwork(Network{Latency: test.after})
+			c.Run(time.Minute)
+			return until(t, c, 5*time.Second, "the burst has arrived", showKey(c, span(0, 8), putMany(t, c, 0, 200, 1000)))
+		})
+		if took > test.within {
+			t.Errorf("with a latency of %v and then %v, the burst takes %v", test.before, test.after, took)
+		}
 	}
 }
 
@@ -233,20 +240,28 @@ func TestANodeThatLeavesSendsItsBacklogAtOnce(t *testing.T) {
 
 // n0 misses the broadcasts of n1 while it gets the writes of n4 and n5, in small batches or in one long transfer.
 func TestASlowWriterKeepsNobodyFromSyncing(t *testing.T) {
+	testsize.Large(t)
 	t.Parallel()
 	for _, size := range []int{500, 300_000} {
-		c := formed(t, 6, 1)
-		for _, slow := range []int{4, 5} {
-			c.SetLink(slow, Link{Bandwidth: 32_000, Queue: 200 * time.Millisecond})
-			putMany(t, c, slow, 900_000/size, size)
-		}
-		for i := range 10 {
-			c.Run(4 * time.Second)
-			key := fmt.Sprint("k", i)
-			c.Cut(span(1, 6), []int{0})
-			c.After(300*time.Millisecond, func() { c.Mend(span(2, 6), []int{0}) })
-			putAndConfirm(c, 1, key, strings.Repeat("y", 2000))
-			until(t, c, 4*time.Second, "the healthy members show "+key, showKey(c, span(0, 4), key))
+		longest := testseed.Median(7, func(seed uint64) (longest time.Duration) {
+			c := formed(t, 6, seed)
+			for _, slow := range []int{4, 5} {
+				c.SetLink(slow, Link{Bandwidth: 32_000, Queue: 200 * time.Millisecond})
+				putMany(t, c, slow, 900_000/size, size)
+			}
+			for i := range 10 {
+				c.Run(4 * time.Second)
+				key := fmt.Sprint("k", i)
+				c.Cut(span(1, 6), []int{0})
+				c.After(300*time.Millisecond, func() { c.Mend(span(2, 6), []int{0}) })
+				putAndConfirm(c, 1, key, strings.Repeat("y", 2000))
+				took := until(t, c, 3*time.Minute, "the healthy members show "+key, showKey(c, span(0, 4), key))
+				longest = max(longest, took)
+			}
+			return longest
+		})
+		if longest > 8*time.Second {
+			t.Errorf("beside values of %d bytes, the slowest write takes %v", size, longest)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -139,20 +140,22 @@ func TestMoveAndRollback(t *testing.T) {
 func TestWrongClocksLeaveNoMemberWithoutProbes(t *testing.T) {
 	t.Parallel()
 	const nodes = 15
-	var longest time.Duration
-	probed := make(map[member.NodeID]time.Duration)
-	c := newCluster(t, Options{Nodes: nodes, Seed: 1, Observe: func(_ int, now time.Duration, e *core.Event) {
-		if e.Kind == effect.ProbeAcked {
-			longest, probed[e.ID] = max(longest, now-probed[e.ID]), now
+	longest := testseed.Median(7, func(seed uint64) (longest time.Duration) {
+		probed := make(map[member.NodeID]time.Duration)
+		c := newCluster(t, Options{Nodes: nodes, Seed: seed, Observe: func(_ int, now time.Duration, e *core.Event) {
+			if e.Kind == effect.ProbeAcked {
+				longest, probed[e.ID] = max(longest, now-probed[e.ID]), now
+			}
+		}})
+		c.StartAll(0)
+		for i := range nodes {
+			c.Skew(i, time.Duration(i*i*3)*time.Second)
 		}
-	}})
-	c.StartAll(0)
-	for i := range nodes {
-		c.Skew(i, time.Duration(i*i*3)*time.Second)
-	}
-	c.Run(time.Minute)
-	longest = 0
-	c.Run(30 * time.Second)
+		c.Run(time.Minute)
+		longest = 0
+		c.Run(30 * time.Second)
+		return longest
+	})
 	if longest == 0 || longest > 1300*time.Millisecond {
 		t.Errorf("a member was not probed for %v", longest)
 	}

@@ -44,7 +44,10 @@ func TestALoneNodeDeniesNoKeyOfAMemberThatHasJoinedIt(t *testing.T) {
 		c := distantNodes(t)
 		startSide(c, span(0, 2), keys)
 		c.Start(2)
+		// If a datagram overtook the response, the lone node could already be syncing the members.
+		c.SetLinkFault(span(0, 2), []int{2}, LinkFault{NoUDP: keys == 0})
 		awaitJoin(t, c, 0, 2)
+		c.Heal()
 		if c.isReady(2) != (keys == 0) {
 			t.Errorf("the member has %d keys, and the lone node says %v", keys, c.Machine(2).Loading().Err)
 		}
@@ -70,13 +73,18 @@ func TestAJoinWithinTheClusterBringsTheKeysOfTheContact(t *testing.T) {
 }
 
 // In the state Syncing, a crash of both would leave the node waiting for an operator.
+//
+// The test keeps datagrams from overtaking the response to the join. If a probe does overtake it, the lone node reports
+// that it has no facts, and the new node saves the state Unsure until its sync ends. That is a known limit.
 func TestItsOwnWritesAreNoHalfSyncForANewNode(t *testing.T) {
 	t.Parallel()
 	c := distantNodes(t)
 	c.Start(1, 0)
 	c.putKey(1, "own")
 	c.Start(2)
-	c.joinAt(2, 1)
+	c.SetLinkFault([]int{1}, []int{2}, LinkFault{NoUDP: true})
+	awaitJoin(t, c, 2, 1)
+	c.Heal()
 	for range 1000 {
 		c.Run(time.Millisecond)
 		if state := c.Machine(1).Loading().Saved.State; state == catchup.Syncing || state == catchup.Unsure {

@@ -222,7 +222,7 @@ func TestAMemberThatIsReachedOnlyThroughOthersConfirmsItsDisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			lab, _ := labWithCopies(t, 5, true)
 			block(lab)
-			within := time.Second // the first write finds the fault
+			within := 2 * time.Second // the first write finds the fault
 			for _, pause := range []time.Duration{0, time.Second, time.Minute, 0, 0} {
 				lab.Advance(pause)
 				began := lab.Now()

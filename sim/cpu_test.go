@@ -17,6 +17,9 @@ func TestNodesTakeTurnsOnSharedProcessors(t *testing.T) {
 	for i := range 3 {
 		c.Start(i)
 	}
+	// A timer would take a turn, too.
+	until(t, c, time.Minute, "no timer is due soon", func() bool { return min(c.nodes[1].wakeAt, c.nodes[2].wakeAt) > c.now.Add(20*ms) })
+	began := c.Now()
 	c.ShareCPU([]int{1, 2}, CPU{Cores: 0.5, Packet: ms})
 	for to := 1; to <= 2; to++ {
 		for range 4 {
@@ -25,7 +28,7 @@ func TestNodesTakeTurnsOnSharedProcessors(t *testing.T) {
 	}
 	c.Run(20 * ms)
 	// Each turn reads two packets, which takes 4 ms on half a core.
-	if want := []time.Duration{5 * ms, 5 * ms, 13 * ms, 13 * ms}; !slices.Equal(p.at, want) || c.Stats().CPU != 8*ms {
+	if want := []time.Duration{began + 5*ms, began + 5*ms, began + 13*ms, began + 13*ms}; !slices.Equal(p.at, want) || c.Stats().CPU != 8*ms {
 		t.Errorf("delivered at %v with %v of CPU, want %v", p.at, c.Stats().CPU, want)
 	}
 }

@@ -376,10 +376,13 @@ func TestTCPThatIsBlockedOneWayStaysNamed(t *testing.T) {
 		lab := sim.New(t, sim.Options{Nodes: 2, Seed: 13})
 		lab.Advance(10 * time.Second)
 		lab.SetLinkFault([]int{0}, []int{1}, sim.LinkFault{TCP: fault})
+		// The node notices the fault when it dials. It need not dial while the other node keeps a stream open.
+		must(t, done(lab.Node(0).Facts("").Put(t.Context(), "first", strings.Repeat("x", 5000))))
+		lab.Advance(10 * time.Second)
 		for second := range 120 {
 			must(t, done(lab.Node(1).Facts("").Put(t.Context(), "large", strings.Repeat("x", 5000))))
 			lab.Advance(time.Second)
-			if got := faultsOf(lab.Node(0)); second >= 30 && !slices.Equal(got, []string{"tcp to n1"}) {
+			if got := faultsOf(lab.Node(0)); second >= 20 && !slices.Equal(got, []string{"tcp to n1"}) {
 				t.Fatalf("fault %d, after %d s: %v", fault, second, got)
 			}
 		}

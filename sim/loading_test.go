@@ -21,6 +21,18 @@ func withFacts(t *testing.T, nodes, facts int) *sim.Lab {
 	return lab
 }
 
+// rejoin restarts the last node, and returns it when its seed has answered the join. Loading begins with that
+// response, so no datagram may bring members or facts earlier.
+func rejoin(lab *sim.Lab, onStart func(*sim.Node)) *sim.Node {
+	last := lab.Len() - 1
+	lab.SetLinkFault(sim.Span(0, last), []int{last}, sim.LinkFault{NoUDP: true})
+	n := lab.Restart(last, 0)
+	onStart(n)
+	lab.AdvanceUntil(time.Second, "the join", func() bool { return len(n.Members()) == lab.Len() })
+	lab.Heal()
+	return n
+}
+
 // A node that starts without facts is loading from its join until its readers see those of its seed.
 func TestANewNodeIsLoadingUntilItHasTheFacts(t *testing.T) {
 	t.Parallel()
@@ -49,11 +61,11 @@ func TestANewNodeIsLoadingUntilItHasTheFacts(t *testing.T) {
 			if tt.others {
 				write()
 			}
-			n := lab.Restart(3, 0)
-			if tt.self {
-				must(t, done(n.Facts("new").Put(t.Context(), "own", "v")))
-			}
-			lab.AdvanceUntil(time.Second, "the join", func() bool { return len(n.Members()) == 4 })
+			n := rejoin(lab, func(n *sim.Node) {
+				if tt.self {
+					must(t, done(n.Facts("new").Put(t.Context(), "own", "v")))
+				}
+			})
 			lab.AdvanceUntil(500*time.Millisecond, "the facts", func() bool {
 				seen := len(slices.Collect(n.Facts("old").All()))
 				if seen < tt.facts && !n.Lag().Loading {
@@ -71,7 +83,7 @@ func TestANewNodeIsLoadingUntilItHasTheFacts(t *testing.T) {
 func TestLoadingEndsIfTheSeedDies(t *testing.T) {
 	t.Parallel()
 	lab := withFacts(t, 2, 2)
-	n := lab.Restart(1, 0)
+	n := rejoin(lab, func(*sim.Node) {})
 	lab.AdvanceUntil(time.Second, "loading", func() bool { return n.Lag().Loading })
 	lab.Kill(0)
 	if lab.Advance(10 * time.Second); n.Lag().Loading || n.Lag().Facts != 0 {

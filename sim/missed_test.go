@@ -41,7 +41,8 @@ func TestNodesThatWereAwayLearnHowMuchTheyMissed(t *testing.T) {
 			}
 			l.Advance(tt.back - passed)
 			back()
-			l.Advance(8 * time.Second) // members that the others listed as dead have to be heard first
+			l.AdvanceUntil(30*time.Second, "full views", l.cluster.Full)
+			l.Advance(5 * time.Second)
 			for i := 1; i < l.Len(); i++ {
 				got, missed := 0, 0
 				for _, m := range l.Node(i).Messages() {
@@ -135,7 +136,8 @@ func TestNodesLearnWhatTheyMissedFromMembersThatRestarted(t *testing.T) {
 	l.Restart(0, 1)
 	l.Advance(2 * time.Second)
 	l.Heal()
-	l.Advance(10 * time.Second)
+	l.AdvanceUntil(30*time.Second, "full views", l.cluster.Full)
+	l.Advance(5 * time.Second)
 	for _, i := range []int{2, 3} {
 		got, missed := 0, 0
 		for _, m := range l.Node(i).Messages() {

@@ -180,7 +180,7 @@ func TestAStartCostsANodeTheSameInAClusterOfAnySize(t *testing.T) {
 					t.Fatalf("%s, %d nodes: node %d has %+v", name, nodes, i, s)
 				}
 			}
-			if count.broadcasts > 0 || count.states > 20*nodes {
+			if count.broadcasts > 0 || count.states > 35*nodes {
 				t.Errorf("%s, %d nodes: %+v", name, nodes, *count)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -62,4 +63,15 @@ func (t Tests) Run() int {
 		fmt.Printf("The tests ran with other random seeds. To repeat a failure:\n\t%s go test -run TEST PACKAGE\n", settings)
 	}
 	return code
+}
+
+// Median calls measure with the seeds from 1 to runs, and returns the median of the results. It is for a time or a
+// rate that has rare outliers. A test must check all other results in each run.
+func Median[T cmp.Ordered](runs int, measure func(seed uint64) T) T {
+	results := make([]T, runs)
+	for i := range results {
+		results[i] = measure(uint64(i + 1))
+	}
+	slices.Sort(results)
+	return results[runs/2]
 }
