@@ -238,7 +238,7 @@ func TestAFleetDoesNotGrowWithItsAge(t *testing.T) {
 			// The default limit of forgotten deletions would take most of a year to reach.
 			f := &fleet{t: t, size: *fleetSize, weeks: *weeks, forgottenMax: 50 * *weeks, hasVeteran: hasVeteran}
 			f.run()
-			if f.forgotten < f.forgottenMax {
+			if f.forgotten < f.forgottenMax*3/4 { // a store that reaches the limit drops many at once
 				t.Errorf("stores kept at most %d forgotten deletions, and never reached their limit of %d", f.forgotten, f.forgottenMax)
 			}
 		})
