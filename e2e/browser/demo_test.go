@@ -74,7 +74,7 @@ func TestDemo(t *testing.T) {
 	p.press("fact", "of 30 nodes have it so far")
 	p.shows("Not reached yet: ")
 	p.press("heal", "The partition has healed")
-	p.drawn(`ada sets the fact`, 30)
+	p.drawn(`ada sets the key`, 30)
 	p.wait("the repair is drawn", `document.querySelector(".tree .edge.repair") !== null`)
 	p.shows("ada sees 30 live members")
 	p.press("overload", "Another program saturates the link")
