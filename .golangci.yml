@@ -109,7 +109,8 @@ linters:
             - {pkg: github.com/hearsay-gossip/hearsay/agent, desc: the node is below the daemon}
         data-directory: # rotation only asks which members a node has saved
           list-mode: lax
-          files: ["$all", "!${base-path}/*.go", "!${base-path}/agent/**", "!**/internal/{datadir,door}/**", "!${base-path}/rotation/former.go"]
+          files: ["$all", "!${base-path}/*.go", "!${base-path}/agent/**", "!**/internal/{datadir,door}/**", "!${base-path}/rotation/former.go",
+            "!${base-path}/apitest/inside*_test.go"] # these tests may open a directory as the agent does
           deny:
             - {pkg: github.com/hearsay-gossip/hearsay/internal/datadir, desc: only the node and the agent keep a data directory}
         agent-wing: # see internal/agent
