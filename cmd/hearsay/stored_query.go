@@ -34,7 +34,7 @@ type storedQueryCreateCmd struct {
 	Nearest     int               `placeholder:"N" help:"If no instance is healthy, try the N nearest datacenters."`
 	Failover    []string          `placeholder:"DATACENTER" help:"Datacenters to fail over to, in order, after any that --nearest selects."`
 	Template    bool              `help:"Create a template, which matches every name that has the query's name as a prefix. The prefix may be empty."`
-	Regexp      string            `placeholder:"RE" help:"Regular expression that a template matches against the name."`
+	Regexp      string            `placeholder:"RE" help:"Regular expression that a template matches against the name that a client looks up."`
 	Name        string            `arg:"" help:"Name of the query, as in NAME.query.consul."`
 }
 

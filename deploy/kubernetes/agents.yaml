@@ -19,7 +19,7 @@ spec:
     - {name: gossip, port: 7946, protocol: TCP}
     - {name: gossip-udp, port: 7946, protocol: UDP}
 ---
-# What pods ask for services and shared facts: the agent of their own node.
+# What pods ask for services and the KV store: the agent of their own node.
 apiVersion: v1
 kind: Service
 metadata:

@@ -36,7 +36,7 @@ spec:
     - {name: gossip, port: 7946, protocol: TCP}
     - {name: gossip-udp, port: 7946, protocol: UDP}
 ---
-# What pods ask for services and shared facts.
+# What pods ask for services and the KV store.
 apiVersion: v1
 kind: Service
 metadata:
@@ -67,7 +67,7 @@ metadata:
 spec:
   serviceName: hearsay-members
   replicas: 3
-  # All start at once, also when some of them cannot.
+  # All start at once, even if some of them cannot.
   podManagementPolicy: Parallel
   selector:
     matchLabels:

@@ -28,7 +28,7 @@ metadata:
 spec:
   serviceName: {{ .Release.Name }}-members
   replicas: {{ .Values.replicas }}
-  # All start at once, also when some of them cannot.
+  # All start at once, even if some of them cannot.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "selector" . | nindent 6 }}

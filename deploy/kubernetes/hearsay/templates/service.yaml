@@ -15,7 +15,7 @@ spec:
     - {name: gossip-udp, port: {{ $ports.gossip }}, protocol: UDP}
 {{- if or $ports.http $ports.https $ports.dns }}
 ---
-# What pods ask for services and shared facts{{ if eq .Values.kind "DaemonSet" }}: the agent of their own node{{ end }}.
+# What pods ask for services and the KV store{{ if eq .Values.kind "DaemonSet" }}: the agent of their own node{{ end }}.
 apiVersion: v1
 kind: Service
 metadata:
