@@ -4,8 +4,8 @@ import "time"
 
 // Values has a field for each setting, in the order of the help and the reference.
 type Values struct {
-	// name of the node: 1 to 128 characters from `A-Z a-z 0-9 . _ -`. If two live nodes have the same name, both log a warning
-	// and remain in service discovery, but [one of them is listed under its ID](consul-differences.md)
+	// name of the node: 1 to 128 characters from `A-Z a-z 0-9 . _ -`. If two live nodes have the same name, both log a warning and
+	// remain in service discovery, but [one of them is listed under its ID instead of its name](consul-differences.md)
 	// Default: the host's name
 	Name string `name:"name" placeholder:"N" check:"node-name" help:"Name of the node (default: the host name)."`
 
@@ -25,15 +25,15 @@ type Values struct {
 	// type of network between the members, which determines all protocol timeouts: `lan`, `wan` or `local`
 	Network string `name:"network" enum:"lan,wan,local" default:"lan" check:"enum" help:"Type of network between the members, which determines the protocol's timeouts: ${enum}."`
 
-	// the node's failure domain, such as a rack. It can contain the same characters as a node name
+	// the node's failure domain, such as a rack. A zone name can contain the same characters as a node name
 	// Default: the `zone` key of the node's metadata
 	Zone string `name:"zone" placeholder:"NAME" check:"zone" help:"The node's failure domain, such as a rack or an availability zone."`
 
 	// node metadata to set at startup, as `key=value` pairs. In a flag or environment variable, escape a comma in a value as `\,`
 	NodeMeta []string `name:"node-meta" placeholder:"KEY=VALUE" config:"-" help:"Metadata of the node, set at each start."`
 
-	// in a two-node cluster, wait 30 s before continuing without an unreachable peer. This avoids having two active nodes after a
-	// partition, but delays failover after a crash
+	// in a two-node cluster, wait 30 s before continuing without an unreachable peer. The wait avoids having two active nodes after
+	// a partition, but delays failover after a crash
 	PairWaits bool `name:"pair-waits" help:"In a two-node cluster, wait 30s before continuing without an unreachable peer."`
 
 	StreamOnly bool `name:"stream-only" help:"Use only TCP, for networks that block UDP."`
@@ -50,15 +50,16 @@ type Values struct {
 	// directory with `ring.key`, the gossip encryption key: see [Keys](membership.md#key-files)
 	Secret string `name:"secret" placeholder:"DIR" config:"SecretDir" help:"Directory containing ring.key, the gossip encryption key that hearsay init creates."`
 
-	// directory for the node's key and state, which only one process can use at a time. Without a data directory, the agent gets a
-	// new identity each time it starts
+	// directory for the node's key and state. Only one process can use the directory at a time. Without a data directory, the agent
+	// gets a new identity each time it starts
 	Data string `name:"data" placeholder:"DIR" config:"DataDir" help:"Directory for the node's key and state. Without it, the agent gets a new identity each time it starts."`
 
 	Dev bool `name:"dev" config:"-" help:"Run in development mode, with a publicly known key and on loopback addresses only."`
 
 	Insecure bool `name:"insecure" config:"-" help:"Turn off gossip encryption, so that anybody on the network can read and forge the traffic."`
 
-	// name of this installation, which lets several installations [share a data directory](storage.md#a-shared-directory)
+	// name of the installation, such as a Helm release, that this agent belongs to. The name lets several installations [share a
+	// data directory](storage.md#a-shared-directory)
 	DataOwner string `name:"data-owner" placeholder:"NAME" help:"Name of this installation. If --data already holds the data of another installation or cluster, the agent uses a subdirectory."`
 
 	// do not report ready before syncing the cluster's data, even if [the seeds' DNS names do not
@@ -77,7 +78,7 @@ type Values struct {
 	// host names that clients may use in URLs, in addition to [the names that are always accepted](http.md#protection)
 	HTTPHosts []string `name:"http-hosts" placeholder:"NAME" check:"host-name" help:"Host names that clients may use in URLs, in addition to localhost and IP addresses."`
 
-	// networks, such as `172.17.0.0/16`, whose clients may perform any write without a token, including key rotation. This setting
+	// networks, such as `172.17.0.0/16`, whose clients may perform any write, including key rotation, without a token. This setting
 	// cannot be combined with `require-token` or `acl = "enforce"`
 	HTTPWriteNetworks []string `name:"http-write-networks" placeholder:"CIDR" help:"Networks whose clients may write without a token, such as container networks."`
 
@@ -110,7 +111,7 @@ type Values struct {
 	ACL string `name:"acl" enum:"off,log,enforce" default:"off" help:"ACL mode: ${enum}. In enforce mode, a request is denied unless a rule allows it."`
 
 	// file containing the token to use for DNS queries and for requests without a token. If the configuration file gives a relative
-	// path, the agent also looks for it in the configuration file's directory
+	// path, the agent also looks for the token file in the configuration file's directory
 	// Default: the anonymous token
 	ACLDefaultTokenFile string `name:"acl-default-token-file" placeholder:"FILE" is:"input,reloaded" help:"File containing the token to use for DNS queries and for requests without a token."`
 
@@ -137,8 +138,9 @@ type Values struct {
 	// file containing the CAs that sign the certificates of remote gateways
 	GatewayCA string `name:"gateway-ca" placeholder:"FILE" is:"input" help:"CAs that sign the certificates of other gateways."`
 
-	// [access to grant other datacenters](gateways.md#what-a-link-allows) in addition to reading the catalog: `keys` or `writes`.
-	// Use `name=keys` or `name=writes` to grant it to a single datacenter
+	// [access to grant other datacenters](gateways.md#what-a-link-allows) in addition to reading the catalog. `keys` allows KV
+	// reads, `writes` allows changes such as registering external nodes, and KV writes need both. Use `name=keys` or `name=writes`
+	// to grant access to a single datacenter
 	GatewayAllow []string `name:"gateway-allow" placeholder:"[NAME=]WHAT" help:"Access to grant other datacenters in addition to reading the catalog: keys, writes. Add the prefix NAME= to grant it to a single datacenter."`
 
 	// resolve `NAME.query.consul` only through prepared queries, without falling back to the service `NAME`
@@ -156,14 +158,15 @@ type Values struct {
 	// servers, the agent refuses such queries
 	DNSRecursors []string `name:"dns-recursors" placeholder:"HOST" check:"recursor" help:"Upstream DNS servers, as host or host:port, that resolve other domains and the host names of services."`
 
-	// how long clients may cache DNS responses for a service, such as `web=10s`, `db*=1m` or `*=5s`. An exact name takes
-	// precedence, followed by the longest matching prefix
+	// how long clients may cache DNS responses for a service, such as `web=10s`, `db*=1m` or `*=5s`. If several entries match a
+	// service, an exact name takes precedence, followed by the longest prefix
 	// Default: 0
 	DNSTTLs []string `name:"dns-ttls" placeholder:"SERVICE=DURATION" help:"How long clients may cache DNS responses for a service, such as web=10s, or *=5s for all services."`
 
 	DNSOnlyPassing bool `name:"dns-only-passing" help:"Exclude instances whose status is warning from DNS responses."`
 
-	// [maximum size of a DNS response](dns.md#large-responses) over UDP, in bytes, if the client supports that size; at least 512
+	// [maximum size of a DNS response](dns.md#large-responses) over UDP, in bytes. The value must be at least 512. A response is
+	// also limited to the size that the client supports
 	// Default: ${default_dns_packet_max}
 	DNSPacketMax int `name:"dns-packet-max" placeholder:"BYTES" help:"Maximum size of a DNS response over UDP, if the client supports that size (default ${default_dns_packet_max})."`
 
@@ -184,8 +187,8 @@ type Values struct {
 	// allow health checks defined in `service-dir` to run commands
 	CheckCommands bool `name:"check-commands" help:"Allow health checks defined in --service-dir to run commands."`
 
-	// let HTTP checks follow redirects, as in Consul, unless they set `disable_redirects`. This is useful for checks that Nomad or
-	// other tools register
+	// let HTTP checks follow redirects, as in Consul, unless a check sets `disable_redirects`. Use `check-redirects` if checks that
+	// Nomad or another tool registers need to follow redirects
 	CheckRedirects bool `name:"check-redirects" help:"Let HTTP checks follow redirects, as in Consul."`
 
 	// networks that health checks may connect to, such as `10.0.0.0/8`
@@ -224,7 +227,8 @@ type Values struct {
 	// time after which [a dead member is removed](membership.md#hosts-that-do-not-return) from the cluster; at least `5m`
 	ForgetDeadAfter time.Duration `name:"forget-dead-after" default:"72h" check:"positive" help:"Time after which a dead member is removed from the cluster; at least 5m."`
 
-	// how long a member remains in member lists after it has left, or after it has died and a new member has taken its name
+	// how long a member remains in member lists after it has left. The same time applies to a dead member whose name a new member
+	// has taken
 	ListLeft time.Duration `name:"list-left" default:"24h" check:"positive" help:"How long members that have left or were replaced remain in member lists."`
 
 	// lowest level to log: `debug`, `info`, `warn` or `error`
