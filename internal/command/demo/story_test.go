@@ -32,8 +32,8 @@ func TestTheStoryIsTrueOfRealNodes(t *testing.T) {
 		}
 	}
 	told := out.String()
-	for _, want := range []string{"hop 1: bob → ", "Last was "} {
-		if !strings.Contains(told, want) {
+	for _, want := range []string{"hop 1: bob → ", "The last node reached was "} {
+		if unwrapped := strings.Join(strings.Fields(told), " "); !strings.Contains(unwrapped, want) {
 			t.Errorf("the story lacks %q:\n%s", want, told)
 		}
 	}
