@@ -475,6 +475,11 @@ func (a *Agent) sayGoodbye() {
 	ctx, cancel := context.WithTimeout(context.Background(), a.cfg.LeaveTimeout)
 	defer cancel()
 	report, err := a.node.Leave(ctx)
+	a.logLeft(ctx, report, err)
+}
+
+// logLeft logs the result of a leave, as a warning if data may be lost or no member has confirmed it.
+func (a *Agent) logLeft(ctx context.Context, report hearsay.LeaveReport, err error) {
 	level := slog.LevelInfo
 	if errors.Is(err, hearsay.ErrUndelivered) || (err != nil && report.Acked == 0) {
 		level = slog.LevelWarn

@@ -99,7 +99,7 @@ func (s surface) Leave(ctx context.Context) (api.LeaveReport, error) {
 			s.cfg.Logger.Warn("cannot save that this node has left: it will join its peers again at its next start", "err", err)
 		}
 	}
-	s.cfg.Logger.Info("left", "asked", report.Asked, "acked", report.Acked)
+	s.logLeft(ctx, report, err)
 	s.end(nil)
 	return api.LeaveReport{Asked: report.Asked, Acked: report.Acked}, nil
 }

@@ -268,3 +268,34 @@ func TestAClusterThatStopsAtOnceReportsNoLoss(t *testing.T) {
 		}
 	}
 }
+
+func TestALeaveThatIsCanceledWhileItWaitsReportsTheLossAndLeaves(t *testing.T) {
+	forEachLastWord(t, func(t *testing.T, s *stoppingJob) {
+		s.produce(300_000)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		time.AfterFunc(2*leaveWait, cancel)
+		if _, err := s.job.Leave(ctx); !errors.Is(err, ErrUndelivered) {
+			t.Errorf("Leave = %v", err)
+		}
+		if state := s.job.Self().State; !state.Gone() {
+			t.Errorf("the node is still %v", state)
+		}
+	})
+}
+
+func TestLeaveReportsAMessageWhoseOnlyRecipientDiesMeanwhile(t *testing.T) {
+	for pause, want := range map[time.Duration]error{0: ErrUndelivered, time.Minute: nil} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStoppingJob(t, lastNamed)
+			s.start(3, withLANTiming)
+			time.Sleep(time.Minute)
+			closeNode(t, s.server)
+			s.produce(10)
+			time.Sleep(pause) // a failure before Leave is reported by the receipt alone
+			if _, err := s.leaveWithin(time.Hour); !errors.Is(err, want) {
+				t.Errorf("%v after the message: Leave = %v, want %v", pause, err, want)
+			}
+		})
+	}
+}

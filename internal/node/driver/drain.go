@@ -15,7 +15,8 @@ import (
 var ErrUndelivered = errors.New("no other member has acknowledged the data, so it may be lost")
 
 // drain waits while this node holds the only copy of a write or a message and a member could take it, but not beyond
-// goodbyeAt. Then it begins the goodbye, or returns the goodbye that is under way. began is when Leave was called.
+// goodbyeAt or the end of ctx. Then it begins the goodbye, or returns the goodbye that is under way.
+// began is when Leave was called.
 //
 // The node accepts no new data meanwhile, since a steady writer would otherwise always hold the only copy of its last write.
 func (d *Driver) drain(ctx context.Context, began core.Time, goodbyeAt time.Time) (goodbye *leaving, err error) {
@@ -25,14 +26,14 @@ func (d *Driver) drain(ctx context.Context, began core.Time, goodbyeAt time.Time
 	defer d.Read(func(l *Loop) { l.drains-- })
 	s := drainer{began: began, goodbyeAt: goodbyeAt}
 	for {
-		if err := d.Do(ctx, func(l *Loop) { goodbye = s.step(l) }); err != nil {
+		if err := d.Do(context.WithoutCancel(ctx), func(l *Loop) { goodbye = s.step(l) }); err != nil {
 			return nil, err
 		}
 		if goodbye != nil {
 			return goodbye, nil
 		}
 		if !sleep.For(ctx, min(leavePoll, time.Until(goodbyeAt))) {
-			return nil, ctx.Err()
+			s.goodbyeAt = time.Now()
 		}
 	}
 }
@@ -64,14 +65,16 @@ func (s *drainer) step(l *Loop) *leaving {
 		}
 		return nil
 	}
-	if !peers.outliveNode() { // nobody will miss the data
-		return l.leave(peers.areStopping(), nil)
-	}
-	if unshared {
+	messages = messages || l.underway.undeliverableAt > s.began
+	othersMayRun := peers.live+peers.unreachable > 0
+	if othersMayRun && unshared {
 		l.log.Warn("leaving while no other member has confirmed the last KV writes")
 	}
-	if messages || l.Machine.BroadcastsUnderWay(l.Now()) {
+	if othersMayRun && (messages || l.Machine.BroadcastsUnderWay(l.Now())) {
 		l.log.Warn("leaving while messages are under way")
+	}
+	if !peers.outliveNode() { // most likely nobody will miss the data
+		return l.leave(peers.areStopping(), nil)
 	}
 	return l.leave(peers.areStopping(), lossOf(writes, messages))
 }

@@ -93,7 +93,7 @@ func (d *Driver) spreadWrites(ctx context.Context) {
 		return
 	}
 	err := d.awaitSpread(ctx, min(leaveGrace, patience))
-	if err != nil && backlogged && d.holdsOnlyCopy(ctx) { // this makes up for the time that the window has cost
+	if err != nil && backlogged && d.holdsOnlyCopy(ctx) { // drain does not wait for writes that are in a data directory
 		_ = d.awaitSpread(ctx, patience-leaveGrace) // drain deals with what remains
 	}
 }
