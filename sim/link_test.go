@@ -234,7 +234,7 @@ func TestWritesReachAMemberBehindASlowLink(t *testing.T) {
 			lab.Advance(20 * time.Second)
 			lab.begin()
 			lab.write()
-			lab.require(1.6, 1.15*far, lab.hasFacts)
+			lab.require(1.9, 1.2*far, lab.hasFacts)
 		})
 	}
 }

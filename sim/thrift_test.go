@@ -61,7 +61,7 @@ func TestSpikesOfDelayOpenFewConnectionsInANewCluster(t *testing.T) {
 	c.SetPath(all, all, Path{Spike: 250 * time.Millisecond})
 	before := c.Stats().Connections
 	c.Run(40 * time.Second)
-	if got := c.Stats().Connections - before; got > 175 {
+	if got := c.Stats().Connections - before; got > 168 {
 		t.Errorf("%d connections", got)
 	}
 }

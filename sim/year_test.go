@@ -194,24 +194,26 @@ func (f *fleet) weigh(host int) load {
 	for record := range state.Records() {
 		disk.add(f.t, record)
 	}
-	memory, store := 0, 0
+	memory, store, links := 0, 0, 0
 	for field, size := range footprintOf(f.lab.MachineOf(host)) {
 		switch pkg, _, _ := strings.Cut(field, "."); {
 		case pkg == "facts" || pkg == "sorted" || pkg == "sketch":
 			store += size
+		case field == "broadcast.links.byID":
+			links += size
 		case field != "broadcast.heard.ended": // it fills up to 4,096 senders
 			memory += size
 		}
 	}
 	const rounds = 400_000 // the memory for rounds and exchanges
-	f.disk, f.memory = max(f.disk, disk.bytes), max(f.memory, memory+store)
+	f.disk, f.memory = max(f.disk, disk.bytes), max(f.memory, memory+links+store)
 	f.forgotten = max(f.forgotten, disk.forgotten)
 	if disk.forgotten > f.forgottenMax || disk.vector > f.made ||
 		disk.bytes > 2*disk.entryBytes+hostOnDisk*f.made+forgottenOnDisk*disk.forgotten ||
 		store > rounds+hostInMemory*f.made+forgottenInMemory*disk.forgotten {
 		f.t.Errorf("after %d hosts, a store takes %d bytes of memory, and saves %+v", f.made, store, disk)
 	}
-	return load{"members": len(f.lab.Node(host).Members()), "entries": disk.entries, "disk": disk.entryBytes, "memory": memory}
+	return load{"members": len(f.lab.Node(host).Members()), "entries": disk.entries, "disk": disk.entryBytes, "memory": memory, "links": links}
 }
 
 // check compares each host's data with what was written.
@@ -284,7 +286,11 @@ func (f *fleet) run() {
 		}
 	}
 	for name, size := range last {
-		if 10*size > 11*second[name] {
+		limit := second[name] * 11 / 10
+		if name == "links" { // those of former members are removed in batches
+			limit = 2 * second[name]
+		}
+		if size > limit {
 			t.Errorf("%s: %d in the last month, against %d up to the second", name, size, second[name])
 		}
 	}

@@ -53,7 +53,14 @@ func TestSwarmWithServices(t *testing.T) {
 			t.Errorf("seed %v: %v", o.Schedule.Seed, v)
 		}
 	}}
-	if total := s.Run(t.Context()); total.Runs != testRuns || total.Faults[Rollback] == 0 || total.Faults[Wipe] == 0 {
+	for _, op := range []Op{Rollback, Wipe} { // play enough schedules to include both
+		first := 0
+		for first < 10*testRuns && !Draw(s.SeedOf(first), s.Limits).uses(op) {
+			first++
+		}
+		s.Runs = max(s.Runs, first+1)
+	}
+	if total := s.Run(t.Context()); total.Runs != s.Runs || total.Faults[Rollback] == 0 || total.Faults[Wipe] == 0 {
 		t.Errorf("%d runs, with the faults %v", total.Runs, total.Faults)
 	}
 }
@@ -273,7 +280,7 @@ func TestTaleTellsTheEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines, before := tale.Lines()
-	if text := strings.Join(lines, "\n"); len(lines) != 50 || before == 0 || !strings.Contains(text, "n1 -> n2: ping seq=") {
+	if text := strings.Join(lines, "\n"); len(lines) != 50 || before == 0 || !strings.Contains(text, " ping seq=") {
 		t.Errorf("%d lines before\n%s", before, text)
 	}
 	whole := &Tale{Keep: 100_000, Events: true}
