@@ -59,7 +59,7 @@ func TestSendersWaitWhenMoreIsUnderWayThanMembersKeep(t *testing.T) {
 // All chunks of a message are lost during an overload. The budget does not pay for new copies, although the link is idle by then.
 func TestTheLastMemberGetsItsLastChunksAfterAnOverload(t *testing.T) {
 	t.Parallel()
-	took := testseed.Median(3, func(seed uint64) time.Duration {
+	took := testseed.Median(9, func(seed uint64) time.Duration {
 		loss, arrived := new(frameLoss), false
 		c := newCluster(t, Options{Nodes: 2, Seed: seed, Meddle: loss, Observe: func(_ int, _ time.Duration, e *core.Event) {
 			arrived = arrived || (e.Kind == effect.MessageReceived && e.Key == "lost")

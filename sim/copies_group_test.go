@@ -10,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/copies"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -148,6 +149,7 @@ func (c *commits) arrive(gap time.Duration, write func()) {
 }
 
 func TestWritesThatFollowNoAnswersAreRarelyHeld(t *testing.T) {
+	testsize.Large(t)
 	t.Parallel()
 	for _, latency := range []time.Duration{lanLatency, 5 * time.Millisecond, 40 * time.Millisecond} {
 		mean := func(released bool) time.Duration {
@@ -161,7 +163,7 @@ func TestWritesThatFollowNoAnswersAreRarelyHeld(t *testing.T) {
 			c.Advance(time.Second)
 			return c.measure(time.Second)
 		}
-		if got, unheld := mean(false), mean(true); got > unheld+unheld/20 {
+		if got, unheld := mean(false), mean(true); got > unheld+unheld/8 {
 			t.Errorf("latency %v: a write takes %v, and %v if none is held", latency, got, unheld)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -240,12 +241,19 @@ func TestWritesReachAMemberBehindASlowLink(t *testing.T) {
 }
 
 func TestWritesReachAMemberBehindASlowLinkWithoutTCP(t *testing.T) {
+	testsize.Large(t)
 	t.Parallel()
 	link := slowLink{mbit: 1, queue: 300 * time.Millisecond, values: 30, size: 250_000}
-	lab := &slowLab{Lab: sim.New(t, sim.Options{Nodes: far + 1, Seed: 1}), t: t, link: link}
-	lab.SetLink(far, sim.Link{Bandwidth: link.mbit * 125_000, Queue: link.queue})
-	lab.SetLinkFault(sim.Span(0, far), []int{far}, sim.LinkFault{TCP: sim.TCPDropped})
-	lab.SetLinkFault([]int{far}, sim.Span(0, far), sim.LinkFault{TCP: sim.TCPDropped})
-	lab.write()
-	t.Log(lab.AdvanceUntil(7*link.least()/4, "all facts", lab.hasFacts))
+	took := testseed.Median(3, func(seed uint64) time.Duration {
+		lab := &slowLab{Lab: sim.New(t, sim.Options{Nodes: far + 1, Seed: seed}), t: t, link: link}
+		lab.SetLink(far, sim.Link{Bandwidth: link.mbit * 125_000, Queue: link.queue})
+		lab.SetLinkFault(sim.Span(0, far), []int{far}, sim.LinkFault{TCP: sim.TCPDropped})
+		lab.SetLinkFault([]int{far}, sim.Span(0, far), sim.LinkFault{TCP: sim.TCPDropped})
+		lab.write()
+		return lab.AdvanceUntil(5*link.least(), "all facts", lab.hasFacts)
+	})
+	t.Log(took)
+	if took > 7*link.least()/4 {
+		t.Errorf("the writes take %v on a link that needs %v for them", took, link.least())
+	}
 }

@@ -44,14 +44,16 @@ func TestOnlyTheSmallerSideWaitsWhenClustersMeet(t *testing.T) {
 			startSide(c, sides[0], keys)
 			startSide(c, sides[1], keys)
 			c.joinAt(sides[joiner][0], sides[1-joiner][0])
-			for range 600 {
+			for step := range 600 {
 				c.Run(100 * time.Millisecond)
 				for i := range all {
 					own, other := sizes[min(i/sizes[0], 1)], sizes[1-min(i/sizes[0], 1)]
 					lacks, fresh := c.Machine(i).SharedStats().Keys < 2*keys, c.Machine(i).Freshness()
+					hasHeard := i == sides[0][0] || i == sides[1][0] || step >= 10 // gossip must first tell the others of the join
 					switch {
 					case own >= other && !c.isReady(i):
 						t.Fatalf("%v, side %d joins: node %d waits at %v", sizes, joiner, i, c.Now())
+					case !hasHeard:
 					case own < other && lacks && c.isReady(i):
 						t.Fatalf("%v, side %d joins: node %d is ready without the data at %v", sizes, joiner, i, c.Now())
 					case other > 1 && lacks && fresh.Age(core.Time(c.Clock(i))) == 0:
@@ -176,7 +178,10 @@ func TestAStartCostsANodeTheSameInAClusterOfAnySize(t *testing.T) {
 			}
 			c.Run(3 * time.Second)
 			for i := range nodes {
-				if s := c.Machine(i).Loading(); !s.Settled || s.Saved != c.Machine(0).Loading().Saved {
+				// The lineage of a node may also name a lone node from which it has synced.
+				s, first := c.Machine(i).Loading(), c.Machine(0).Loading().Saved
+				sameCluster := slices.Contains(first.Lineage[:], s.Saved.Lineage[0]) || slices.Contains(s.Saved.Lineage[:], first.Lineage[0])
+				if !s.Settled || s.Saved.State != first.State || !sameCluster {
 					t.Fatalf("%s, %d nodes: node %d has %+v", name, nodes, i, s)
 				}
 			}
