@@ -152,7 +152,7 @@ func faults(t *testing.T, seed uint64) {
 	c.Run(time.Minute)
 	after := c.Stats()
 	frames := after.Frames - before.Frames
-	if frames != 0 && frames != uint64(2*n) { // every 20 minutes, each node pings one other on a stream
+	if frames > uint64(2*n) { // every 20 minutes, each node pings one other on a stream; any of these pings may fall into this minute
 		t.Errorf("seed %d: %d frames sent by a cluster at rest", seed, frames)
 	}
 	if packets, most := after.Packets-before.Packets, uint64(2*60*n+2*n)+frames; packets > most {
