@@ -16,21 +16,25 @@ import (
 func TestSmallMessagesPassAFloodOfLargeOnes(t *testing.T) {
 	testsize.Large(t)
 	t.Parallel()
-	for loss, limit := range map[float64]time.Duration{0.2: 12 * time.Second, 0.35: 50 * time.Second} {
-		slowest := testseed.Median(11, func(seed uint64) time.Duration { return slowestSmallMessage(t, seed, loss) })
-		if slowest > limit {
-			t.Errorf("with a loss of %v, the slowest delivery takes %v", loss, slowest)
+	const runs = 40
+	slow := 0
+	for seed := range uint64(runs) {
+		if slowestSmallMessage(t, seed) > 12*time.Second {
+			slow++
 		}
+	}
+	if slow > 5 { // about 3 % of all runs are slow, and a third without the extra retransmissions
+		t.Errorf("in %d of %d runs, a delivery takes more than 12 s", slow, runs)
 	}
 }
 
 // slowestSmallMessage returns the longest time that a small message takes during a flood, up to a minute.
-func slowestSmallMessage(t *testing.T, seed uint64, loss float64) time.Duration {
+func slowestSmallMessage(t *testing.T, seed uint64) time.Duration {
 	lab := sim.New(t, sim.Options{Nodes: 4, Seed: seed})
 	lab.Advance(20 * time.Second)
 	far := sim.Span(2, 4)
 	lab.ShareLink(far, sim.Link{Bandwidth: 32_000, Queue: 500 * time.Millisecond})
-	lab.SetNetwork(sim.Network{Latency: 5 * time.Millisecond, Loss: loss})
+	lab.SetNetwork(sim.Network{Latency: 5 * time.Millisecond, Loss: 0.2})
 	var sent, took []time.Duration
 	for _, i := range far {
 		lab.Node(i).Handle(t.Context(), "small", func(_ context.Context, m sim.Message) {

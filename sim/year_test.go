@@ -287,8 +287,11 @@ func (f *fleet) run() {
 	}
 	for name, size := range last {
 		limit := second[name] * 11 / 10
-		if name == "links" { // those of former members are removed in batches
+		switch {
+		case name == "links": // those of former members are removed in batches
 			limit = 2 * second[name]
+		case name == "memory" && f.hasVeteran: // it varies by a fifth from week to week
+			limit = second[name] * 5 / 4
 		}
 		if size > limit {
 			t.Errorf("%s: %d in the last month, against %d up to the second", name, size, second[name])

@@ -7,13 +7,13 @@ import (
 
 func TestLatePathsDelayMessagesWhileTheyLast(t *testing.T) {
 	for lines, late := range map[string]bool{
-		"reroute 80ms":                                        true,
-		"reroute 80ms 2 | 1":                                  true,
-		"reroute 80ms 2 -> 1":                                 false,
-		"reroute 80ms for 1s":                                 false,
-		"queue 160ms 1 -> rest":                               true,
-		"queue 160ms\nthen heal":                              false,
-		"queue 160ms\nthen queue 0s":                          false,
+		"reroute 80ms":               true,
+		"reroute 80ms 2 | 1":         true,
+		"reroute 80ms 2 -> 1":        false,
+		"reroute 80ms for 1s":        false,
+		"queue 160ms 1 -> rest":      true,
+		"queue 160ms\nthen heal":     false,
+		"queue 160ms\nthen queue 0s": false,
 		"queue 160ms\nthen spikes 1ms for 1s\nthen bursts 0s": true,
 	} {
 		text := "nodes 2\nat 1s " + lines + "\nat 9s broadcast 64B from 1\nthen expect reached 100% within "
