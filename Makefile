@@ -78,7 +78,7 @@ fleet: ## WEEKS in the life of FLEET members, of which a third is replaced each 
 
 HOURS ?= 720
 spot: ## HOURS in the life of a fleet that loses half of its hosts in each
-	$(GO) test ./sim -count=1 -timeout=0 -v -run TestASpotFleet -args -hours=$(HOURS)
+	LARGE_TESTS=1 $(GO) test ./sim -count=1 -timeout=0 -v -run TestASpotFleet -args -hours=$(HOURS)
 
 swarm: ## random faults for five minutes, on seeds that follow from the commit
 	$(GO) run ./cmd/hearsay sim swarm --seed=$$(tools/seed) --for=5m --marks
