@@ -81,21 +81,25 @@ func TestAWriteBehindABacklogWaitsForItsTurn(t *testing.T) {
 // The first limit is the time without a window, and a round trip for the packet train. On the longer route that time is
 // 0.7 s, but about three runs in ten take 1.4 s. Without the train, the burst takes at least 1.6 s there.
 func TestABurstOnAWideLinkDoesNotWaitForTheWindow(t *testing.T) {
+	testsize.Large(t)
 	t.Parallel()
 	const ms = time.Millisecond
 	for _, test := range []struct {
-		before, after, within time.Duration
-	}{{5 * ms, 5 * ms, 90 * ms}, {40 * ms, 40 * ms, 1500 * ms}, {ms, 40 * ms, 1500 * ms}} {
-		took := testseed.Median(3, func(seed uint64) time.Duration {
+		before, after, best, within time.Duration
+	}{{5 * ms, 5 * ms, 90 * ms, 90 * ms}, {40 * ms, 40 * ms, 700 * ms, 1500 * ms}, {ms, 40 * ms, 700 * ms, 1500 * ms}} {
+		fastest := time.Hour
+		took := testseed.Median(9, func(seed uint64) time.Duration {
 			c := newCluster(t, Options{Nodes: 8, Seed: seed, Network: Network{Latency: test.before}})
 			c.StartAll(0)
 			c.Run(20 * time.Second)
 			c.SetNetwork(Network{Latency: test.after})
 			c.Run(time.Minute)
-			return until(t, c, 5*time.Second, "the burst has arrived", showKey(c, span(0, 8), putMany(t, c, 0, 200, 1000)))
+			took := until(t, c, 5*time.Second, "the burst has arrived", showKey(c, span(0, 8), putMany(t, c, 0, 200, 1000)))
+			fastest = min(fastest, took)
+			return took
 		})
-		if took > test.within {
-			t.Errorf("with a latency of %v and then %v, the burst takes %v", test.before, test.after, took)
+		if took > test.within || fastest > test.best {
+			t.Errorf("with a latency of %v and then %v, the burst takes %v, and at best %v", test.before, test.after, took, fastest)
 		}
 	}
 }

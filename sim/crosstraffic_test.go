@@ -28,7 +28,7 @@ func TestSmallMessagesPassAFloodOfLargeOnes(t *testing.T) {
 	}
 }
 
-// slowestSmallMessage returns the longest time that a small message takes during a flood, up to a minute.
+// slowestSmallMessage returns the longest time that a small message takes during a flood. All of them must arrive.
 func slowestSmallMessage(t *testing.T, seed uint64) time.Duration {
 	lab := sim.New(t, sim.Options{Nodes: 4, Seed: seed})
 	lab.Advance(20 * time.Second)
@@ -51,11 +51,13 @@ func slowestSmallMessage(t *testing.T, seed uint64) time.Duration {
 		}
 		lab.Advance(500 * time.Millisecond)
 	}
-	lab.Advance(time.Minute)
-	if len(took) != len(far)*len(sent) {
-		return time.Minute
+	for len(took) < len(far)*len(sent) && lab.Now() < 10*time.Minute {
+		lab.Advance(time.Second)
 	}
-	return min(slices.Max(took), time.Minute)
+	if len(took) != len(far)*len(sent) {
+		t.Fatalf("run %d: %d of %d deliveries", seed, len(took), len(far)*len(sent))
+	}
+	return slices.Max(took)
 }
 
 // All later writes wait for a lost one, and only a question confirms them afterwards.
