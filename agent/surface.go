@@ -101,7 +101,11 @@ func (s surface) Leave(ctx context.Context) (api.LeaveReport, error) {
 	}
 	s.logLeft(ctx, report, err)
 	s.end(nil)
-	return api.LeaveReport{Asked: report.Asked, Acked: report.Acked}, nil
+	left := api.LeaveReport{Asked: report.Asked, Acked: report.Acked}
+	if errors.Is(err, hearsay.ErrUndelivered) {
+		return left, fmt.Errorf("last KV writes or messages: %w", hearsay.ErrUndelivered)
+	}
+	return left, nil
 }
 
 // Reachability implements httpapi.Agent.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"os"
@@ -162,12 +163,12 @@ func (h *consulAgent) join(_ http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (h *consulAgent) leave(_ http.ResponseWriter, r *http.Request) error {
-	_, err := h.leaveCluster(r)
+func (h *consulAgent) leave(w http.ResponseWriter, r *http.Request) error {
+	_, err := h.leaveCluster(w, r)
 	return err
 }
 
-func (h *consulAgent) reload(w http.ResponseWriter, _ *http.Request) error {
+func (h *consulAgent) reload(w http.ResponseWriter, r *http.Request) error {
 	if h.cfg.Reload == nil {
 		w.Header().Set(unsupportedHeader, "reload")
 		return refuse(http.StatusNotImplemented, api.ReasonNotFound, "this agent cannot reload its settings")
@@ -181,14 +182,24 @@ func (h *consulAgent) reload(w http.ResponseWriter, _ *http.Request) error {
 		h.cfg.Logger.Warn("some settings were not reloaded", "err", warning)
 		w.Header().Add(api.ProblemHeader, warning.Error())
 	}
+	if h.cfg.SaveServices != nil { // the reload may have ended a maintenance mode, which a crash would bring back
+		if err := h.cfg.SaveServices(r.Context()); err != nil {
+			addProblem(w, err.Error())
+		}
+	}
 	return nil
 }
 
 // leaveCluster makes a graceful leave, which goes on even if the client disconnects.
-func (b *backend) leaveCluster(r *http.Request) (api.LeaveReport, error) {
+func (b *backend) leaveCluster(w http.ResponseWriter, r *http.Request) (api.LeaveReport, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), leaveTimeout)
 	defer cancel()
-	return b.agent.Leave(ctx)
+	report, err := b.agent.Leave(ctx)
+	if errors.Is(err, hearsay.ErrUndelivered) {
+		addProblem(w, err.Error())
+		return report, nil
+	}
+	return report, err
 }
 
 // logLevels are the levels by Consul's names.

@@ -111,7 +111,7 @@ func (h *hearsayMembers) join(w http.ResponseWriter, r *http.Request, req api.Jo
 }
 
 func (h *hearsayMembers) leave(w http.ResponseWriter, r *http.Request, _ struct{}) error {
-	report, err := h.leaveCluster(r)
+	report, err := h.leaveCluster(w, r)
 	return reply(w, report, err)
 }
 

@@ -85,6 +85,7 @@ type Agent interface {
 	// Healthy returns nil unless the node has stopped.
 	Healthy() error
 	// Leave leaves the cluster, and stops the agent once the answer is being sent.
+	// If the error is [hearsay.ErrUndelivered], the request succeeds with a warning.
 	Leave(ctx context.Context) (api.LeaveReport, error)
 	// Reachability asks all members which others they could reach last.
 	Reachability(ctx context.Context) (api.Reachability, error)

@@ -1,0 +1,50 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/client/api"
+)
+
+// lossyAgent leaves without delivering its last writes.
+type lossyAgent struct{ Agent }
+
+func (lossyAgent) Leave(context.Context) (api.LeaveReport, error) {
+	return api.LeaveReport{}, hearsay.ErrUndelivered
+}
+
+func TestALeaveOrAReloadThatMayLoseSomethingSucceedsWithAWarning(t *testing.T) {
+	errFull := errors.New("the disk is full")
+	_, _, addr := agentWith(t, "a", func(c *Config, _ *hearsay.Node) {
+		c.Agent = lossyAgent{c.Agent}
+		c.Reload = func() error { return nil }
+		c.SaveServices = func(context.Context) error { return errFull }
+	})
+	for _, tt := range []struct {
+		method, path string
+		warning      error
+	}{
+		{http.MethodPost, "/v1/hearsay/leave", hearsay.ErrUndelivered},
+		{http.MethodPut, "/v1/agent/leave", hearsay.ErrUndelivered},
+		{http.MethodPut, "/v1/agent/reload", errFull},
+	} {
+		r, err := http.NewRequestWithContext(t.Context(), tt.method, "http://"+addr+tt.path, strings.NewReader("{}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.Header.Set("Content-Type", "application/json")
+		resp, err := http.DefaultClient.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		if got := resp.Header.Get(api.ProblemHeader); resp.StatusCode != http.StatusOK || got != tt.warning.Error() {
+			t.Errorf("%s: status %d with the warning %q", tt.path, resp.StatusCode, got)
+		}
+	}
+}
