@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20270103012757-6fa58a81d925
+	github.com/hearsay-gossip/hearsay v0.0.0-20270103013437-1058bb5ff1a8
 )
 
 require (
