@@ -187,8 +187,8 @@ func silence(t *testing.T, c *Cluster, nodes int, within time.Duration) {
 }
 
 // crowd lets 20 nodes join the first ones at once, and then four in each second.
-func crowd(t *testing.T, first, nodes int, fault LinkFault) *Cluster {
-	c := newCluster(t, Options{Nodes: nodes, Seed: 1})
+func crowd(t *testing.T, seed uint64, first, nodes int, fault LinkFault) *Cluster {
+	c := newCluster(t, Options{Nodes: nodes, Seed: seed})
 	c.SetLinkFault(span(0, nodes), span(0, nodes), fault)
 	c.Start(0)
 	for i := 1; i < first; i++ {
@@ -205,22 +205,34 @@ func TestASilentHostIsNoticedWhileACrowdJoins(t *testing.T) {
 	testsize.Large(t)
 	t.Parallel()
 	for _, fault := range []LinkFault{{}, {NoUDP: true}} {
-		c := crowd(t, 10, 70, fault)
+		c := crowd(t, 1, 10, 70, fault)
 		c.Run(2 * time.Second)
 		silence(t, c, 10, 25*time.Second)
 	}
 }
 
+// falseDeathsInAStarvedCrowd lets 100 nodes join while they share 0.3 cores.
+func falseDeathsInAStarvedCrowd(t *testing.T, seed uint64, fault LinkFault) int {
+	c := crowd(t, seed, 10, 100, fault)
+	c.ShareCPU(span(0, 100), CPU{Cores: 0.3})
+	c.Run(100 * time.Second)
+	return int(c.Stats().FalseDeaths)
+}
+
 func TestACrowdWithoutCPUTimeKillsNobody(t *testing.T) {
 	testsize.Large(t)
 	t.Parallel()
-	for _, fault := range []LinkFault{{}, {NoUDP: true}} {
-		c := crowd(t, 10, 100, fault)
-		c.ShareCPU(span(0, 100), CPU{Cores: 0.3})
-		c.Run(100 * time.Second)
-		if n := c.Stats().FalseDeaths; n > 0 {
-			t.Errorf("%+v: %d false deaths", fault, n)
-		}
+	if n := falseDeathsInAStarvedCrowd(t, 1, LinkFault{}); n > 0 {
+		t.Errorf("%d false deaths", n)
+	}
+}
+
+// About one run in eight has a false death. docs/reference/edge-cases.md states that limit.
+func TestACrowdWithoutCPUTimeOrUDPUsuallyKillsNobody(t *testing.T) {
+	testsize.Large(t)
+	t.Parallel()
+	if n := testseed.Median(9, func(seed uint64) int { return falseDeathsInAStarvedCrowd(t, seed, LinkFault{NoUDP: true}) }); n > 0 {
+		t.Errorf("%d false deaths in the median run", n)
 	}
 }
 
