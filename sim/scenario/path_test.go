@@ -14,6 +14,7 @@ func TestLatePathsDelayMessagesWhileTheyLast(t *testing.T) {
 		"queue 160ms 1 -> rest":      true,
 		"queue 160ms\nthen heal":     false,
 		"queue 160ms\nthen queue 0s": false,
+
 		"queue 160ms\nthen spikes 1ms for 1s\nthen bursts 0s": true,
 	} {
 		text := "nodes 2\nat 1s " + lines + "\nat 9s broadcast 64B from 1\nthen expect reached 100% within "
