@@ -48,7 +48,8 @@ func (d *Disk) record(path string) error {
 	if err != nil {
 		return err
 	}
-	d.t.Cleanup(func() { _ = f.Close() }) // while the file is open, no other file can get its inode number
+	// While the file is open, no other file can get its inode number. Registering the cleanup last orders it after the reads.
+	defer d.t.Cleanup(func() { _ = f.Close() })
 	var v version
 	if v.info, err = f.Stat(); err != nil {
 		return err
