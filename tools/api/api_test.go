@@ -22,7 +22,6 @@ const module = "github.com/hearsay-gossip/hearsay"
 // corrections are the incompatible changes that are allowed, with the reason: what was
 // there could not be used, or did something wrong.
 var corrections = map[string]string{
-	"hearsay: Answers: old is comparable, new is not": "Query returns a pointer, and nobody compares what it points to",
 	"hearsay/client: (*Client).Meta: changed from func(context.Context) ([]github.com/hearsay-gossip/hearsay/client/api.Fact, error) to func(context.Context) ([]github.com/hearsay-gossip/hearsay/client/api.MetaEntry, error)":                   sameType,
 	"hearsay/client: (*Client).MetaOf: changed from func(context.Context, string) ([]github.com/hearsay-gossip/hearsay/client/api.Fact, error) to func(context.Context, string) ([]github.com/hearsay-gossip/hearsay/client/api.MetaEntry, error)": sameType,
 
