@@ -35,13 +35,3 @@ func TestAForgottenPeerIsSavedInItsLastState(t *testing.T) {
 		}
 	}
 }
-
-func TestAReplacedPeerIsNotAwaitedAfterItsSuccessorHasLeft(t *testing.T) {
-	former := State{Peers: []Peer{{ID: member.NodeID{1}, Name: "b", State: member.Alive}}}
-	met := []Peer{{ID: member.NodeID{2}, Name: "b", State: member.Left}}
-	former.Update(met)
-	saved := State{CatchUp: &catchup.Saved{State: catchup.Loaded}, Peers: former.Remember(met, nil, time.Time{})}
-	if !saved.WasLast() {
-		t.Errorf("the node still waits for one of %+v", saved.Peers)
-	}
-}

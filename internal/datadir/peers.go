@@ -79,17 +79,7 @@ func (s *State) WasLast() bool {
 
 // Update brings the peers up to date with met, the other members that the node knows now. If no member is live, it also adds
 // those that have left. The member table forgets them after a day, but [State.WasLast] has to hold for as long as the node is alone.
-//
-// A peer whose name now belongs only to another member has been replaced, and is dropped.
 func (s *State) Update(met []Peer) {
-	holders := make(map[member.Name][]member.NodeID, len(met))
-	for _, p := range met {
-		holders[p.Name] = append(holders[p.Name], p.ID)
-	}
-	s.Peers = slices.DeleteFunc(s.Peers, func(p Peer) bool {
-		ids, isTaken := holders[p.Name]
-		return isTaken && p.State != member.Left && !slices.Contains(ids, p.ID) // Remember decides about peers that have left
-	})
 	places := make(map[member.NodeID]int, len(s.Peers))
 	for i, p := range s.Peers {
 		places[p.ID] = i
