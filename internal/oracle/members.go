@@ -264,7 +264,8 @@ func (o *Oracle) mayOvertake(w *Write) bool {
 }
 
 // partMayBeReplaced is [Oracle.arrivesInPart] for a part that no reader can see: some of a group lack a write of a node
-// outside it, and show a newer value of another writer in the place of a later write of that node.
+// outside it, and show a newer value of another writer in the place of a later write of that node. A later write
+// that has expired is just as invisible.
 func (o *Oracle) partMayBeReplaced(group []int) bool {
 	gaps := make(map[*run]bool)
 	for _, w := range o.store.all {
@@ -275,7 +276,8 @@ func (o *Oracle) partMayBeReplaced(group []int) bool {
 			shown := o.nodes[i].run.shown[w.Key]
 			return shown != nil && shown.by != w.by && shown.at >= w.at
 		})
-		if replaced && gaps[w.by] {
+		expired := w.TTL > 0 && o.c.Now() >= w.at+w.TTL
+		if (replaced || expired) && gaps[w.by] {
 			return true
 		}
 		gaps[w.by] = gaps[w.by] || slices.ContainsFunc(group, func(i int) bool { return o.lacks(o.nodes[i].run, w) })

@@ -72,8 +72,10 @@ func (d *discovery) started(slot int) {
 			d.notePublished(slot)
 		}
 	}
-	a.onLoad = func() { d.onLoad(slot) }
+	alone := false
+	a.onLoad = func() { d.onLoad(slot, alone) }
 	a.onReady = func() {
+		alone = d.c.Machine(slot).Len() == 1
 		if d.s.Disks { // otherwise the oracle does not know what a node remembers
 			d.oracle.Founds(slot, d.roster.seedsOf(d.roster.nodes[slot]))
 		}
@@ -210,8 +212,9 @@ func (d *discovery) save(h *host, out *services.Output) {
 }
 
 // onLoad checks an agent that has become loaded. It must have what its members had, unless one of them
-// was not loaded when it started: then it may have loaded from a member that knew less.
-func (d *discovery) onLoad(slot int) {
+// was not loaded when it started: then it may have loaded from a member that knew less. If its node knew
+// no other member when it became ready, alone is set, and members that it has met since then prove nothing.
+func (d *discovery) onLoad(slot int, alone bool) {
 	h := &d.hosts[slot]
 	h.loaded = d.c.Now()
 	answers := func(seed int) bool { return seed != slot && !d.checker.MayRefuse(seed, d.c.Epoch(seed)) }
@@ -221,7 +224,7 @@ func (d *discovery) onLoad(slot int) {
 		return other != slot && state != 0 && !state.Gone()
 	}
 	witnesses := d.witnesses(h.begun, live)
-	if len(witnesses) == 0 || len(witnesses) < d.c.Machine(slot).Live()-1 || d.s.buggified(tightMembers) {
+	if alone || len(witnesses) == 0 || len(witnesses) < d.c.Machine(slot).Live()-1 || d.s.buggified(tightMembers) {
 		return
 	}
 	steady := func(owner int) bool {
