@@ -69,6 +69,7 @@ linters:
             github.com/hearsay-gossip/hearsay/core/metadata$, github.com/hearsay-gossip/hearsay/core/opinion$,
             github.com/hearsay-gossip/hearsay/core/route$, github.com/hearsay-gossip/hearsay/core/rumor$,
             github.com/hearsay-gossip/hearsay/core/swim$,
+            github.com/hearsay-gossip/hearsay/core/parts/writes/internal/sender$,
             github.com/hearsay-gossip/hearsay/core/census$,
             github.com/hearsay-gossip/hearsay/core/congestion$, github.com/hearsay-gossip/hearsay/core/draw$,
             github.com/hearsay-gossip/hearsay/core/effect$, github.com/hearsay-gossip/hearsay/core/internal/flow$,

@@ -6,12 +6,11 @@
 // so writes are kept for repair only for seconds.
 //
 //   - writes.go: the broadcast machine, and what arrives through it;
-//   - batch.go: writes that share a broadcast, and the pace of those;
-//   - shared.go, metadata.go: when a write of either kind joins a batch, and when that is published;
-//   - backlog.go, window.go: the writes of shared facts that wait, and how many bytes of them may be unconfirmed;
-//   - headroom.go: the test for a wide link, on which the window does not bind;
-//   - bypass.go: the small writes that overtake a long backlog;
-//   - mintrip.go, stall.go: the tests for a delay that a smaller window would not shorten;
+//   - internal/sender: the flow control for shared facts (KV writes), with the backlog, the send window, its probes and
+//     the bypass. Its package comment maps its files and their invariants;
+//   - shared.go: what the sender is told about the network, and the encoding of its batches;
+//   - metadata.go: when a write of metadata joins a batch, and when that batch is published;
+//   - batch.go: the buffer of a batch, and the length of the pause between batches;
 //   - stop.go: what a node still sends when it is closed;
 //   - verify.go: the proof that the writes were new to the members, and no repeats after a memory snapshot.
 //

@@ -6,6 +6,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/core/parts/writes/internal/sender"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -85,7 +86,7 @@ func (w *Broadcaster) publishMetadata(now member.Time) {
 	generation, version := store.Stamp(self)
 	isRange := b.count > 1 && generation == b.generation && version == b.after+b.count // its receivers verify one signature
 	if b.replaced || (isRange && !b.full() && w.allNoticeGaps()) {
-		delta = store.Delta(self, b.generation, b.after, batchMax)
+		delta = store.Delta(self, b.generation, b.after, sender.BatchMax)
 	}
 	if state := store.State(self); state != nil {
 		if delta != nil && delta.To == delta.Latest {

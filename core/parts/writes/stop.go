@@ -13,13 +13,13 @@ const lastMax = 64 << 10
 // Stop sends the oldest writes that would be lost with this node, which stops without waiting for an answer. A stream may
 // not be open yet, so they go in datagrams. They end before the first that does not fit into one, which would leave a gap.
 func (w *Broadcaster) Stop(now member.Time) {
-	last := w.shared.atRisk()
+	last := w.sender.AtRisk()
 	for sent := 0; len(last) > 0 && sent < lastMax; {
-		count := fitting(last, w.broadcasts.DatagramRoom()-len(w.shared.batch.head))
+		count := fitting(last, w.broadcasts.DatagramRoom()-len(w.link.head))
 		if count == 0 {
 			break
 		}
-		content := w.shared.encode(last[:count], 0)
+		content := w.link.encode(last[:count], 0)
 		if _, _, err := w.broadcasts.PublishContent(now, content, len(content)); err != nil {
 			break
 		}
@@ -28,7 +28,7 @@ func (w *Broadcaster) Stop(now member.Time) {
 	w.Flush(now)
 }
 
-// fitting returns how many writes fit into some bytes. If it can, it keeps a value with the deletions that follow it; see [backlog.next].
+// fitting returns how many writes fit into some bytes. If it can, it keeps a value with the deletions that follow it, as the sender does.
 func fitting(entries []*facts.Entry, room int) int {
 	var encoded []byte
 	lastValue := 0
@@ -41,12 +41,4 @@ func fitting(entries []*facts.Entry, room int) int {
 		}
 	}
 	return len(entries)
-}
-
-// atRisk returns the writes that wait in a stream or in the backlog, in their order.
-func (s *shared) atRisk() (entries []*facts.Entry) {
-	for i := range s.window.flights {
-		entries = append(entries, s.window.flights[i].streamed...)
-	}
-	return append(entries, s.backlog.entries...)
 }

@@ -36,6 +36,11 @@ const (
 	followedMax      = 512
 	renewPause       = time.Minute
 	readBackPauseMax = 16 * time.Second
+	// readBackSlack is the time that a member gets to process a read-back.
+	readBackSlack = 25 * time.Millisecond
+	// A read-back asks for readBackBytes of writes. On a full link it asks for readBackBytesMin, which fits into a datagram.
+	readBackBytes    = 16 << 10
+	readBackBytesMin = 1 << 10
 )
 
 func (v *verifier) onSent(b sentBatch) {
@@ -86,7 +91,7 @@ func (w *Broadcaster) OnClaim(id member.NodeID, upTo uint64) {
 
 // onAck implements [broadcast.Config.Acked].
 func (w *Broadcaster) onAck(now member.Time, from member.NodeID, broadcast uint64, fresh bool) {
-	w.shared.onAck(now, broadcast, fresh)
+	w.sender.OnAck(now, broadcast, fresh)
 	v := &w.verifier
 	if fresh {
 		v.onFresh(broadcast)
@@ -171,7 +176,7 @@ func (w *Broadcaster) readBack(now member.Time) {
 	if !v.due.Due(now) {
 		return
 	}
-	v.due.Start(now, congestion.Backoff{First: 2*w.pause() + graceMin, Max: readBackPauseMax}.After(v.tries))
+	v.due.Start(now, congestion.Backoff{First: 2*w.pause() + readBackSlack, Max: readBackPauseMax}.After(v.tries))
 	v.tries++
 	var live []member.NodeID
 	for id := range w.swim.Others() {
@@ -182,9 +187,9 @@ func (w *Broadcaster) readBack(now member.Time) {
 	}
 	at, _ := slices.BinarySearchFunc(live, v.witness, member.NodeID.Compare)
 	v.witness = live[(at+1)%len(live)]
-	bytes := burstMax
+	bytes := readBackBytes
 	if w.Backlogged() { // the link is full
-		bytes = windowMin
+		bytes = readBackBytesMin
 	}
 	w.facts.ReadBack(w.peer(live[at%len(live)]), bytes)
 }

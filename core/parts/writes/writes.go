@@ -2,13 +2,13 @@ package writes
 
 import (
 	"slices"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
+	"github.com/hearsay-gossip/hearsay/core/parts/writes/internal/sender"
 	"github.com/hearsay-gossip/hearsay/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -16,24 +16,14 @@ import (
 
 // Node is what a [Broadcaster] needs of other parts.
 type Node interface {
+	sender.Node
+
 	// OnWrite notes a write of a shared fact, which waits to be broadcast, and its size.
 	OnWrite(now member.Time, seq uint64, bytes int)
-	// OnPublished notes the number of the broadcast that carries the waiting writes up to one; 0 if anti-entropy will.
-	OnPublished(now member.Time, number, upTo uint64)
-	// OnOvertaken notes that some writes were sent ahead of the backlog, in which they also keep their place.
-	OnOvertaken(first, last uint64)
 	// OnEvent takes a query of another member, or a receipt or an answer for the present epoch of this node.
 	OnEvent(now member.Time, e *effect.Event)
 	// OnEpoch notes that the writes of this node are numbered anew.
 	OnEpoch(now member.Time)
-	// UnderWay reports whether some member may lack a write that was sent.
-	UnderWay() bool
-	// HeldUntil returns until when writes of shared facts wait for others that will share their syncs; 0 if they do not.
-	HeldUntil() member.Time
-	// Wall returns the time of the cluster, in nanoseconds since 1970.
-	Wall(now member.Time) int64
-	// Laggards returns the members for which receipts do not wait.
-	Laggards() []member.NodeID
 
 	// OnMetaWrite, OnState and OnAdvert take metadata that its owner has broadcast.
 	OnMetaWrite(now member.Time, from effect.Peer, f *wire.MetaWrite)
@@ -62,7 +52,8 @@ type Broadcaster struct {
 	out        effect.Out   // the packets and events of the broadcast machine
 	epoch      member.Epoch // of this node
 
-	shared        shared
+	sender        *sender.Sender
+	link          link
 	metadataBatch metadataBatch
 	verifier      verifier
 	malformed     uint64 // broadcasts that could not be decoded
@@ -74,11 +65,6 @@ type Broadcaster struct {
 }
 
 const (
-	// writesWindow is how long writes are kept for members that ask for them: as long as it
-	// takes to ask twice. After that, members find missing writes by comparing roots.
-	writesWindow = 5 * time.Second
-	// writesBytes bounds what is kept; it holds four of the largest writes.
-	writesBytes = 4 << 20
 	// Topic is the topic of writes of shared facts, and of questions about them.
 	Topic = "w"
 	// metaTopic is the topic of writes of metadata.
@@ -91,8 +77,8 @@ func New(now member.Time, cfg Config) *Broadcaster {
 	b := cfg.Broadcast
 	w := &Broadcaster{node: cfg.Node, swim: cfg.Swim, facts: cfg.Facts, metadata: cfg.Metadata, control: b.Congestion}
 	b.Out, b.Take, b.Laggards = &w.out, w.take, w.node.Laggards
-	b.Timing.Window, b.Timing.HeardDelay = writesWindow, -1
-	b.Limits = broadcast.Limits{MessageSize: broadcastMax, WindowBytes: writesBytes, InFlightBytes: writesBytes}
+	b.Timing.Window, b.Timing.HeardDelay = sender.Retention, -1
+	b.Limits = broadcast.Limits{MessageSize: sender.BroadcastMax, WindowBytes: sender.WindowMax, InFlightBytes: sender.WindowMax}
 	b.Batched = true
 	b.Acked = w.onAck
 	b.PayloadMax -= markSize
@@ -102,10 +88,10 @@ func New(now member.Time, cfg Config) *Broadcaster {
 		return coming > 0
 	}
 	w.broadcasts = broadcast.New(now, b)
-	w.shared.window.wall = w.node.Wall
-	w.shared.batch = newBatch(wire.Content{Topic: []byte(Topic)})
+	w.link = link{head: newHead(wire.Content{Topic: []byte(Topic)}), broadcasts: w.broadcasts, verifier: &w.verifier}
+	w.sender = sender.New(sender.Config{Link: &w.link, Node: w.node, Store: w.facts})
 	// Writes of metadata are ordered, since a member can apply one only after the previous one.
-	w.metadataBatch.batch = newBatch(wire.Content{Topic: []byte(metaTopic), Ordered: true})
+	w.metadataBatch.head = newHead(wire.Content{Topic: []byte(metaTopic), Ordered: true})
 	return w
 }
 
@@ -123,12 +109,12 @@ func (w *Broadcaster) Arriving(now member.Time) bool { return w.broadcasts.Backl
 
 // Deadline returns when Publish or Tick has something to do.
 func (w *Broadcaster) Deadline() member.Time {
-	return min(w.broadcasts.Deadline(), w.sharedDue(), w.metadataBatch.due(), w.verifier.due.Deadline())
+	return min(w.broadcasts.Deadline(), w.sender.Deadline(), w.metadataBatch.due(), w.verifier.due.Deadline())
 }
 
 // Publish publishes the batches that are due. Tick or Flush must follow, which send them.
 func (w *Broadcaster) Publish(now member.Time) {
-	w.publishShared(now)
+	w.sender.Publish(now, w.network(now))
 	w.publishMetadata(now)
 	w.readBack(now)
 }
@@ -145,7 +131,7 @@ func (w *Broadcaster) DeliverEvents(now member.Time) {
 	for i := range w.out.Events {
 		e := &w.out.Events[i]
 		if e.Kind == effect.ReceiptUpdated && e.Epoch == w.epoch {
-			w.shared.onReceipt(now, e)
+			w.sender.OnReceipt(now, e)
 			w.onReceipt(now, e)
 		}
 		if e.Kind == effect.QueryReceived || e.Epoch == w.epoch { // in another epoch, the number belongs to another broadcast
@@ -174,7 +160,7 @@ func (w *Broadcaster) OnMember(now member.Time, e *effect.Event) {
 // take applies the writes of a broadcast. It reports whether readers on this node now find all of
 // them, which the receipt then says. Other members get them from the broadcast itself.
 func (w *Broadcaster) take(now member.Time, e *effect.Event) bool {
-	w.shared.onBatch(now, len(e.Value), false)
+	w.sender.OnForeignBatch(now, len(e.Value))
 	found := true
 	for batch := e.Value; len(batch) > 0; {
 		t, body, rest, err := wire.Next(batch)
@@ -230,7 +216,8 @@ func (w *Broadcaster) Fill(to *effect.Out, payloadMax int) {
 // SetEpoch begins a new epoch of this node, in which its writes are numbered anew. It ends each step.
 func (w *Broadcaster) SetEpoch(now member.Time, epoch member.Epoch) {
 	if epoch != w.epoch {
-		w.epoch, w.shared = epoch, shared{batch: w.shared.batch, window: window{wall: w.node.Wall}}
+		w.epoch = epoch
+		w.sender.Reset()
 		w.metadataBatch.empty()
 		w.verifier = verifier{}
 		w.node.OnEpoch(now)

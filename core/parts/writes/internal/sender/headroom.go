@@ -1,19 +1,23 @@
-package writes
+package sender
 
 import (
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// headroom keeps the window from binding on a wide link. The time of a batch says little about the link, since it includes
-// handshakes, TCP's slow start and several hops. So a burst begins with a packet train: a few full datagrams, of which the last
-// one is late by the time that the link needs for them. If that is short, the window opens at once. Probes then
-// open it further, until one of them meets a queue.
+// headroom keeps the send window from slowing down a burst on a fast link. The delivery time of a batch says little about
+// bandwidth, because it includes handshakes, TCP slow start and several hops. A burst therefore begins with a packet
+// train: a few full datagrams, the last of which is late by the time that the link needs for all of them. If that time
+// is short, the window is enlarged at once. Probes then enlarge it further, until a probe is delayed by a queue.
+//
+// Invariants:
+//   - The headroom is a lower bound for the window, so it never shrinks the window.
+//   - A backlog gets one train, and another only if the latency has risen.
+//   - Batches wait at most reviewEvery for the result of a train.
 type headroom struct {
-	bytes    int           // the least size of the window while valid runs; 0: the link may be narrow
+	bytes    int           // the least size of the window while valid runs; 0: the link may be slow
 	valid    effect.Timer  // from the last train, or the last probe that met no queue
 	trip     time.Duration // the round trip that was expected of the train
 	shortest time.Duration // the shortest one that was known; less than trip if the route seems to have grown
@@ -42,13 +46,13 @@ const (
 
 // trainWorth returns the backlog above which a train pays. On a LAN it saves only milliseconds, so it must be a small part of the bytes.
 func trainWorth(trip time.Duration) int {
-	if trip < publishPause {
+	if trip < PauseMin {
 		return 2 * burstMax
 	}
 	return burstMax
 }
 
-// size returns the least size of the window; 0 unless the link is wide.
+// size returns the least size of the window; 0 unless the link is fast.
 func (h *headroom) size(now member.Time) int {
 	if !h.valid.Running(now) {
 		return 0
@@ -64,13 +68,31 @@ func (h *headroom) wantsTrain(now member.Time, shortest time.Duration) bool {
 
 // beginTrain forgets the last train. onSent must follow. The recent round trip counts in place of the shortest one if it is
 // steady, and was measured at rest.
-func (h *headroom) beginTrain(now member.Time, shortest time.Duration, recent *congestion.RoundTrip, atRest bool) {
-	*h = headroom{trip: shortest, shortest: shortest, jitter: recent.Deviation, tested: true, atRest: atRest}
-	if atRest && recent.Deviation < recent.Mean/16 {
-		h.trip = max(shortest, recent.Mean)
+func (h *headroom) beginTrain(now member.Time, shortest time.Duration, net Network, atRest bool) {
+	*h = headroom{trip: shortest, shortest: shortest, jitter: net.Jitter, tested: true, atRest: atRest}
+	if atRest && net.Jitter < net.RoundTrip/16 {
+		h.trip = max(shortest, net.RoundTrip)
 	}
 	h.valid.Start(now, windowValid)
 	h.hold.Start(now, reviewEvery)
+}
+
+// onBacklogEnd allows a new train for the next backlog.
+func (h *headroom) onBacklogEnd() { h.tested = false }
+
+// discard forgets the estimate and its probe. A train that is still in flight remains valid.
+func (h *headroom) discard() {
+	if h.bytes > 0 {
+		h.bytes = 0
+		h.test = 0
+	}
+}
+
+// tick stops waiting for a train that no member has acknowledged in time.
+func (h *headroom) tick(now member.Time) {
+	if h.hold.Due(now) {
+		h.hold.Stop()
+	}
 }
 
 // probeDue returns when to send the next probe.
@@ -78,7 +100,7 @@ func (h *headroom) probeDue() member.Time {
 	switch {
 	case h.bytes == 0:
 		return member.Never
-	case h.test != 0 || h.bytes == writesBytes:
+	case h.test != 0 || h.bytes == WindowMax:
 		return h.sent.Add(probeTrips*h.trip + targetQueue)
 	}
 	return h.sent.Add(probeTrips*h.trip + time.Millisecond)
@@ -112,7 +134,7 @@ func (h *headroom) onReceipt(now member.Time, e *effect.Event) (took time.Durati
 		h.onTrain(late)
 		unexplained = h.bytes == 0 && h.atRest
 	case late <= h.trip/4+noiseMax:
-		h.bytes = min(growthMax*h.bytes, writesBytes)
+		h.bytes = min(growthMax*h.bytes, WindowMax)
 		h.valid.Start(now, windowValid)
 	case late > h.trip+targetQueue/2:
 		h.bytes = 0
@@ -120,13 +142,14 @@ func (h *headroom) onReceipt(now member.Time, e *effect.Event) (took time.Durati
 	return took, unexplained
 }
 
+// onTrain estimates the bandwidth from the delay of a train.
 func (h *headroom) onTrain(late time.Duration) {
 	if late < 0 { // a very early answer shows that the longer round trip was a queue after all
 		late = min(-late-2*h.jitter, late+h.trip-h.shortest)
 	}
 	late = max(late, min(h.jitter/4, noiseMax), time.Microsecond)
 	fits := trainLength * trainPadding * int64(targetOf(h.trip)) / int64(trainCopies*late)
-	if fits >= batchMax {
-		h.bytes = int(min(fits, int64(min(h.trip, time.Second)*trainRateMax/time.Second), writesBytes))
+	if fits >= BatchMax {
+		h.bytes = int(min(fits, int64(min(h.trip, time.Second)*trainRateMax/time.Second), WindowMax))
 	}
 }

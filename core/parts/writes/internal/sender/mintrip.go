@@ -1,4 +1,4 @@
-package writes
+package sender
 
 import (
 	"cmp"
@@ -8,9 +8,14 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// minTrip is the round trip without the queue that writes cause. It falls with any shorter sample, and rises for good only by a
-// test, as in BBR's ProbeRTT: a writer whose window has stopped growing lets it drain, and sends probes, which are empty batches. A delay
-// that remains is that of the route or of foreign traffic, and to send less would not help.
+// minTrip estimates the round trip without the queue that writes cause. The window grows with this estimate, so an estimate
+// that included the queue would keep the queue full. As in BBR's ProbeRTT, a writer whose window has stopped growing
+// pauses until its window is empty, and then sends empty batches as probes. This pause is called a drain. A delay that
+// remains comes from the route or from other programs, and sending less would not shorten it.
+//
+// Invariants:
+//   - The estimate falls with any shorter sample, but only a drain raises it permanently.
+//   - Scheduled drains begin at the same moments on all writers.
 type minTrip struct {
 	value  time.Duration // 0: unknown
 	tested time.Duration // the value before it was assumed; 0 if it was not
@@ -42,6 +47,7 @@ func (m *minTrip) assume(d time.Duration) {
 	}
 }
 
+// retract undoes assume.
 func (m *minTrip) retract() {
 	if m.tested != 0 {
 		m.tested, m.value = 0, min(m.tested, m.value)
@@ -53,14 +59,17 @@ func (m *minTrip) doubt(now member.Time, wall int64) {
 	m.drain.Hasten(now.Add(drainEvery - time.Duration(wall)%drainEvery))
 }
 
-// onLateTrain begins a drain at once, with the train as its first probe: either the link is narrow, or the route has grown.
+// onLateTrain begins a drain at once, with the train as its first probe: either the link is slow, or the route has grown.
 func (m *minTrip) onLateTrain(now member.Time, took time.Duration) {
 	m.drain.Hasten(now)
 	m.onProbe(took)
 }
 
-// isPrompt reports whether a probe has passed no queue.
-func (m *minTrip) isPrompt(took time.Duration) bool { return took <= m.value+m.value/4+probeSlack }
+// cancelDrain ends a drain without a result.
+func (m *minTrip) cancelDrain() { *m = minTrip{value: m.value, tested: m.tested} }
+
+// promptMax returns the longest round trip of a probe that has passed no queue.
+func (m *minTrip) promptMax() time.Duration { return m.value + m.value/4 + probeSlack }
 
 // onProbe takes the time of a probe.
 func (m *minTrip) onProbe(took time.Duration) {
@@ -70,7 +79,7 @@ func (m *minTrip) onProbe(took time.Duration) {
 	m.probes++
 	m.least = min(m.least, took)
 	switch {
-	case m.isPrompt(took):
+	case took <= m.promptMax():
 		*m = minTrip{value: min(m.value, took)}
 	case m.probes == probesLate:
 		*m = minTrip{value: m.least}

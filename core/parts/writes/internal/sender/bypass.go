@@ -1,18 +1,24 @@
-package writes
+package sender
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// bypass lets a trickle of small writes overtake the long backlog that a burst has left. They are sent again in their turn.
-// Members that show such a write say that they are stale until the backlog has arrived, so nothing overtakes a short backlog.
-// Nor does anything overtake while writes keep coming at the pace of the link, since the wait is what slows those clients down.
+// bypass lets occasional small writes skip the long backlog that a burst has left, so that they need not wait for an import.
+//
+// Invariants:
+//   - A write that skips the backlog also keeps its place, and is sent again in its turn.
+//   - At most burstMax bytes skip the backlog between two reviews.
+//   - Skipping never begins for a short backlog, because members that apply a write early are stale until the rest arrives.
+//   - Nothing skips while writes keep coming at the pace of the link, because the wait is what slows those clients down.
 type bypass struct {
 	tail      backlog     // the newest writes that have not overtaken yet, if they are few and began after a pause
-	lastWrite member.Time // when
+	lastWrite member.Time // when the newest write was made
 	inBurst   bool        // there were too many writes since the last pause
 
 	began     member.Time // of the backlog
@@ -31,11 +37,18 @@ const (
 	bypassReviews = 3
 )
 
+// newBypass returns the bypass for a backlog that a burst has just begun.
+func newBypass(now member.Time) bypass { return bypass{began: now, lastWrite: now, inBurst: true} }
+
+// onSent notes a batch that has left the backlog in its turn.
+func (b *bypass) onSent(bytes int) { b.sent += int64(bytes) }
+
+// onWrite notes a write that has joined the backlog.
 func (b *bypass) onWrite(now member.Time, e *facts.Entry) {
 	continues := b.inBurst && now.Sub(b.lastWrite) < burstPause
-	b.inBurst = continues || b.tail.bytes+sizeOf(e) > burstMax
+	b.inBurst = continues || b.tail.bytes+SizeOf(e) > burstMax
 	b.lastWrite = now
-	b.written += sizeOf(e)
+	b.written += SizeOf(e)
 	if b.inBurst {
 		b.tail = backlog{}
 		return
@@ -69,4 +82,21 @@ func (b *bypass) take() backlog {
 	b.allowance -= tail.bytes
 	b.used = true
 	return tail
+}
+
+// aclRecordsMax bounds the ACL records that skip a backlog at one review. A larger number is an import itself.
+const aclRecordsMax = 16
+
+// newestACLRecords returns the ACL records whose write numbers are above after, newest first.
+// They skip any backlog, because revoking a token must not wait for an import.
+func newestACLRecords(waiting []*facts.Entry, after uint64) (records []*facts.Entry) {
+	for _, e := range slices.Backward(waiting) {
+		if e.Dot().Seq <= after || len(records) == aclRecordsMax {
+			break
+		}
+		if strings.HasPrefix(e.Key(), facts.InternalPrefix) {
+			records = append(records, e)
+		}
+	}
+	return records
 }
