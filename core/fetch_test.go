@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
 	"github.com/hearsay-gossip/hearsay/core/parts/admission"
@@ -49,7 +50,7 @@ func (n *mesh) fetched(i, source int) bool {
 			held++
 		}
 	}
-	complete := m.Fetched(n.now).Complete
+	complete := m.Fetched(n.now).Stage == catchup.Complete
 	if complete && held < listedCount {
 		n.t.Fatalf("the fetch is complete with %d of %d members", held, listedCount)
 	}
@@ -138,7 +139,7 @@ func TestAFetchIgnoresTheAnswerToAnEarlierOne(t *testing.T) {
 	n.edit, n.now = nil, n.now.Add(time.Millisecond)
 	n.machines[late].Step(n.now, fetch) // its digest is lost
 	n.step(late, &Receive{From: newPerson(source).peer(Stream), Payload: early})
-	if f := n.machines[late].Fetched(n.now); f.Answered {
+	if f := n.machines[late].Fetched(n.now); f.Answered() {
 		t.Errorf("%+v", f)
 	}
 }
@@ -160,7 +161,7 @@ func TestARetryTakesALateAnswer(t *testing.T) {
 	n.machines[late].fetch.Want(newPerson(source).id, true)
 	n.tell(late) // its digest is lost
 	n.step(late, &Receive{From: newPerson(source).peer(Stream), Payload: answer})
-	if f := n.machines[late].Fetched(n.now); !f.Complete {
+	if f := n.machines[late].Fetched(n.now); f.Stage != catchup.Complete {
 		t.Errorf("%+v", f)
 	}
 }
@@ -188,7 +189,7 @@ func TestAFetchDoesNotWaitForWhatHasArrivedAndWasRefused(t *testing.T) {
 		refuse(n, late)
 		n.tell(late, newPerson(source).record(alive))
 		n.step(late, &Fetch{From: newPerson(source).id})
-		if f := n.machines[late].Fetched(n.now); !f.Complete || n.machines[late].MetaCount(newPerson(listedFirst).id) > 0 {
+		if f := n.machines[late].Fetched(n.now); f.Stage != catchup.Complete || n.machines[late].MetaCount(newPerson(listedFirst).id) > 0 {
 			t.Errorf("%s: %+v", name, f)
 		}
 	}
@@ -235,7 +236,7 @@ func TestAFetchFollowsAnOwnerThatRestarts(t *testing.T) {
 	request := &Fetch{From: newPerson(source).id}
 	expect := func(n *mesh, complete bool, when string) {
 		n.t.Helper()
-		if f := n.machines[late].Fetched(n.now); f.Complete != complete {
+		if f := n.machines[late].Fetched(n.now); (f.Stage == catchup.Complete) != complete {
 			n.t.Fatalf("%s: %+v", when, f)
 		}
 	}
@@ -329,14 +330,14 @@ func TestAFetchWaitsForTheWritesThatAnEarlierSourceHasNamed(t *testing.T) {
 			n.tell(late, newPerson(i).record(alive))
 		}
 		n.step(late, &Fetch{From: newPerson(source).id})
-		if f := n.machines[late].Fetched(n.now); !f.Answered || f.Complete {
+		if f := n.machines[late].Fetched(n.now); !f.Answered() || f.Stage == catchup.Complete {
 			t.Fatalf("the first fetch: %+v", f)
 		}
 		if !writerLives {
 			n.tell(late, newPerson(writer).record(member.Claim{Epoch: 1, State: member.Left}))
 		}
 		n.step(late, &Fetch{From: newPerson(next).id})
-		if f := n.machines[late].Fetched(n.now); !f.Answered || f.Complete == writerLives {
+		if f := n.machines[late].Fetched(n.now); !f.Answered() || (f.Stage == catchup.Complete) == writerLives {
 			t.Errorf("the writer lives: %t; the fetch from a member that lacks its write: %+v", writerLives, f)
 		}
 	}

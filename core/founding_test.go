@@ -56,7 +56,7 @@ func TestNoMemberSavesAFoundingBeforeItsFounder(t *testing.T) {
 	for _, diskHangs := range []bool{false, true} {
 		n := &mesh{t: t}
 		founder, other := n.add(0), n.add(0)
-		n.step(other, &Seeds{Unresolved: true}, &CatchUp{Saves: true}, &Write{Change: facts.Change{Key: "k", Value: "v"}})
+		n.step(other, &Seeds{Lookup: catchup.Unresolved}, &CatchUp{Saves: true}, &Write{Change: facts.Change{Key: "k", Value: "v"}})
 		n.begin(founder, CatchUp{Saves: true}, other)
 		n.begin(other, CatchUp{Saves: true}, founder)
 		n.run(450 * time.Millisecond)

@@ -74,7 +74,7 @@ func (m *Machine) whileSearching(now member.Time, s *Sight) (Decision, event) {
 	// While members keep arriving, their contacts tell the node all that it needs.
 	isUrgent := now == m.entered || (len(s.Members) == 0 && now == m.company.changed)
 	isQuiet := now.Sub(m.company.changed) >= m.pace && !s.Fetch.Receiving
-	if d.Ask == 0 && m.search.polled == 0 && (isUrgent || isQuiet) {
+	if m.search.polled == 0 && (isUrgent || isQuiet) {
 		m.askSome(now, &d, isUrgent)
 	}
 	return d, none
@@ -122,8 +122,8 @@ func (m *Machine) expected(s *Sight, patient bool) error {
 		return ErrNoSeed
 	case found.Missing && patient:
 		return ErrPeers
-	case found.Nameless && awaitsName && !hasSeed:
-		if found.EmptyList {
+	case found.Lookup.isNameless() && awaitsName && !hasSeed:
+		if found.Lookup == ListEmpty {
 			return ErrEmptyList
 		}
 		return ErrNoName
@@ -173,7 +173,7 @@ func (m *Machine) lead(now member.Time, s *Sight, d Decision) (_ Decision, e eve
 	b.led = cmp.Or(b.led, max(now, m.company.began.Add(settle)))
 	open := slices.DeleteFunc(s.Seeds(), func(id member.NodeID) bool {
 		o, known := find(s.Members, id)
-		return known && o.Heard >= b.led && (!o.Expects || now.Sub(m.company.began) >= Patience)
+		return known && m.allowsBootstrap(o, b.led)
 	})
 	switch {
 	case len(open) == 0:
@@ -200,20 +200,26 @@ func (m *Machine) hasTurn(now member.Time, s *Sight) bool {
 	return now >= b.turn
 }
 
-// poll is step 3. It reports whether that is done. Members that expect somebody are waited for up to Patience.
+// poll is step 3. It reports whether that is done.
 func (m *Machine) poll(now member.Time, s *Sight, d *Decision) bool {
 	isFirst := m.search.polled == 0
 	if isFirst {
 		m.search.polled = now
 	}
-	since, patient := m.search.polled.Add(-askMin), now.Sub(m.company.began) < Patience
-	if !s.hasUnknown() && !s.has(func(o Member) bool { return o.Heard < since || (o.Expects && patient) }) {
+	since := m.search.polled.Add(-askMin)
+	if !s.hasUnknown() && !s.has(func(o Member) bool { return !m.allowsBootstrap(o, since) }) {
 		return true
 	}
 	if isFirst || now >= m.nextAsk() || m.asked < m.company.changed {
 		d.Ask, d.AskSince = s.Others, since
 	}
 	return false
+}
+
+// allowsBootstrap reports whether a member has told its state since a time, and expects nobody. The node waits
+// at most Patience for members that expect somebody.
+func (m *Machine) allowsBootstrap(o Member, since member.Time) bool {
+	return o.Heard >= since && (!o.Expects || m.company.age >= Patience)
 }
 
 // gather is step 4. It fetches from at least one member, for the metadata. Unless the node has a part of the

@@ -13,7 +13,7 @@
 //	joining    no     done                                                            synced
 //	                  lost                                                            alone
 //	                  stalled: nothing has arrived for Patience                       merging
-//	synced     yes    found: it joins another cluster, or meets several of its membersmerging
+//	synced     yes    found: it joins another cluster, or meets several members of it merging
 //	merging    yes    outweighed: that cluster is larger, or the node is a newcomer   yielding
 //	                  done, lost                                                      synced
 //	yielding   no     done, lost                                                      synced
@@ -23,15 +23,28 @@
 // Patience without progress. A node knows the state of a member only if it was told: unknown means not synced.
 // A node that is alone already waits between a join that announces facts and the state of that member.
 //
-//   - machine.go: that table, and the work of each state;
-//   - sight.go: the input and the output of a step;
-//   - sources.go: from whom a node syncs;
-//   - bootstrap.go: when it needs no source;
-//   - search.go: what has become of its seeds and former peers;
-//   - fetcher.go: when it asks the next source;
-//   - lineage.go, saved.go: which clusters' data it has, and what it saves of that;
-//   - legacy.go: the metadata in which releases 0.5 and 0.6 publish their state;
-//   - status.go: the result.
+// Every change must keep these invariants:
 //
-// The package sends nothing. Package loading calls [Machine.Step] with a [Sight], and carries out the [Decision].
+//   - A node reports nothing as missing until it has synced or bootstrapped.
+//   - An interrupted initial sync never counts as complete, even after a restart.
+//   - No single node can make a working cluster unready.
+//   - Only the [Machine] decides whether the node has synced. Everything else reads its [Status].
+//   - Releases 0.5 and 0.6 understand what the node publishes, and the states that any release has saved stay readable.
+//
+// The files use the term "facts" for KV data, "lone" for a single node, and "contact" for a member that the node has joined:
+//
+//   - machine.go: the table above, and the work of syncing, joining, synced, merging and yielding, including when a sync sets each saved marker;
+//   - bootstrap.go: the work of searching, which is whom the node waits for and the four steps of a bootstrap;
+//   - alone.go: the work of alone, which is what a single node does when it meets other members;
+//   - sources.go: which members are sources and in which order, and which of two clusters waits ([Machine.Weigh]);
+//   - fetcher.go: the [Stage] of a fetch, when the node tries the next source, and when a sync has stalled or the store is full;
+//   - search.go: the record of which seeds and former peers have resolved, responded or refused;
+//   - sight.go: the input and the output of a step, including a member's startup state ([Report]);
+//   - lineage.go: the set of clusters whose data a node has;
+//   - saved.go: the markers on disk, their encoding, and their meaning after a restart;
+//   - legacy.go: the metadata in which releases 0.5 and 0.6 publish their state;
+//   - status.go: the result, the reasons for being unready, and what an unready node may answer.
+//
+// The package sends nothing. Package core/parts/loading exchanges the startup states, calls [Machine.Step] with a [Sight], and
+// carries out the [Decision]. Package core/parts/fetch copies the data of one source, and decides when the copy is complete.
 package catchup

@@ -22,22 +22,36 @@ const (
 	trialBytes = 1 << 20
 )
 
-// Fetch is the state of a request for all that a member knows.
+// Stage says how far a fetch has come.
+type Stage uint8
+
+// The stages. From LacksMembers on, the member has said what it has.
+const (
+	// Unanswered means that no valid answer has arrived, or that there is no fetch.
+	Unanswered Stage = iota
+	// Held means that the request is not sent yet, because a transfer of members is arriving at this node.
+	Held
+	// Declined means that the member will not answer, because a transfer of members is arriving there.
+	Declined
+	// LacksMembers means that records or metadata that the member has listed are still missing.
+	LacksMembers
+	// HasMembers means that those have arrived. Facts, or metadata that others have announced, are still missing.
+	HasMembers
+	// Complete means that readers on this node see all that the member has listed. Later writes do not delay this stage.
+	Complete
+)
+
+// Fetch is the state of a request for all that a member knows. The machine uses it to tell a slow source, for which
+// it waits, from a failed source, which it replaces. Stage, Sent and Advanced describe the latest request only.
+// The other fields describe the node, and are valid in every stage.
 type Fetch struct {
-	// Held is set while the request waits for the end of a transfer of members. Sent is when it was sent.
-	Held bool
+	Stage Stage
+	// Sent is when the request was sent.
 	Sent member.Time
 	// Receiving is set during any transfer of members.
 	Receiving bool
-	// Declined is set if the member will not answer, since a transfer of members is arriving there.
-	Declined bool
 	// Delay is how long the node's last join has taken. An answer may take as long.
 	Delay time.Duration
-	// Answered is set when the member has said what it has, and Complete when readers on this node
-	// see all of that. Later writes do not delay that.
-	Answered, Complete bool
-	// Partial is set while members or metadata are missing that the member has listed.
-	Partial bool
 	// Progress grows, across fetches, whenever something that was missing arrives.
 	Progress uint64
 	// Arriving is set while a batch of shared facts is on its way, from any member. On a slow link one may
@@ -52,6 +66,9 @@ type Fetch struct {
 	// missing has not arrived, and still may.
 	Refuses bool
 }
+
+// Answered reports whether the member has said what it has.
+func (f Fetch) Answered() bool { return f.Stage >= LacksMembers }
 
 // fetcher asks members in turn until a fetch is complete.
 type fetcher struct {
@@ -76,22 +93,23 @@ func (f *fetcher) step(now member.Time, state Fetch, candidates []Member) (ask m
 	case state.Progress != f.progress:
 		f.progress, f.moved, f.fruitless = state.Progress, now, 0
 	}
-	if _, isCandidate := find(candidates, f.source); isCandidate && !state.Held { // until it is sent, a better source may appear
+	if _, isCandidate := find(candidates, f.source); isCandidate && state.Stage != Held { // until it is sent, a better source may appear
 		f.asked = max(f.asked, state.Sent)
 		since := f.asked
-		if state.Answered { // before that, progress may come from others while the request is lost
+		if state.Answered() { // before that, progress may come from others while the request is lost
 			since = max(since, f.moved)
 		}
 		pause := &f.pause
-		if state.Declined && f.soon < f.pause {
+		if state.Stage == Declined && f.soon < f.pause {
 			pause = &f.soon
 		}
 		// Even with progress a fetch is renewed: the source may have forgotten what it named.
 		waiting := now.Sub(since) < *pause && now.Sub(f.asked) < Patience
-		if state.Complete || waiting {
-			return member.NodeID{}, state.Complete
+		complete = state.Stage == Complete
+		if complete || waiting {
+			return member.NodeID{}, complete
 		}
-		if state.Answered && state.Refuses && !state.Partial && !state.Arriving {
+		if state.Stage == HasMembers && state.Refuses && !state.Arriving {
 			f.fruitless++
 		}
 		f.turn, *pause = f.turn+1, congestion.Backoff{First: *pause, Max: retryMax}.After(1)

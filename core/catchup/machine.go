@@ -58,17 +58,24 @@ const (
 	// FactsAfter is how long a node looks for a source before it shows its own facts.
 	FactsAfter = 5 * time.Second
 
-	// quickSync is how long a lone node that has joined a cluster goes on showing what it has, so that a small sync
-	// fails no DNS query. It is less than Node.Join waits, whose caller must not get a part of the cluster's data.
-	quickSync = 200 * time.Millisecond
-
 	// A node that knows fewer than askFew sources asks that many members for their state, every askMin at
 	// first. Members tell it when they become ready, so the pause may grow to retryMax.
 	askFew = 3
 	askMin = time.Second
 )
 
-// Machine decides whether one run of a node is ready. It is not safe for concurrent use.
+// Machine decides whether one run of a node is ready. A node has no leader or quorum to ask, so the machine
+// judges by the startup states that members report, and by the progress of the node's own fetch.
+//
+// It keeps these invariants:
+//
+//   - The phase changes only in enter, and only as the table in phase.after allows.
+//   - The node is ready only if saved.State is [Loaded].
+//   - If the node loses its source while saved.State is [Syncing], no timeout makes it ready. It needs a member that has
+//     had all data of that cluster, or an operator's call of [Machine.Bootstrap].
+//   - A node that has reached the phase synced never returns to searching, syncing, alone or joining.
+//
+// A Machine is not safe for concurrent use.
 type Machine struct {
 	id       member.NodeID
 	hadPeers bool   // its data is shared with others: peers of its last run, or a source with the same facts
@@ -90,7 +97,7 @@ type company struct {
 	count   int
 	began   member.Time // when it last rose from 0
 	changed member.Time
-	isNew   bool // it began less than settle ago
+	age     time.Duration // the time from began to the latest step
 }
 
 func (c *company) note(now member.Time, count int) {
@@ -100,26 +107,41 @@ func (c *company) note(now member.Time, count int) {
 	if count != c.count {
 		c.count, c.changed = count, now
 	}
-	c.isNew = now.Sub(c.began) < settle
+	c.age = now.Sub(c.began)
 }
 
 // Past is what a node has from its last run.
 type Past struct {
-	Saved              Saved
-	HasPeers, HasFacts bool
-	// WasLast is set if the node had peers and saw all of them leave.
-	WasLast bool
+	Saved    Saved
+	Peers    FormerPeers
+	HasFacts bool
 }
+
+// FormerPeers says what a node remembers of the other members of its last run.
+type FormerPeers uint8
+
+// The values are ordered by how long the node may have to wait for those members.
+const (
+	// NoPeers means that the node remembers no other member.
+	NoPeers FormerPeers = iota
+	// PeersLeft means that the node saw all other members leave, so it was the last member of its cluster.
+	PeersLeft
+	// PeersKnown means that the node remembers members that may still be running.
+	PeersKnown
+	// PeersUnnamed means that the node has the addresses of such members, but neither their names nor any seeds.
+	// It cannot tell when all of them are back, so it waits up to [Patience] for a ready member.
+	PeersUnnamed
+)
 
 // New returns the machine of a node that has started at a time. A node without peers and facts has nothing of any
 // cluster, and so is new although it has run before, unless it is all that remains of its cluster.
 func New(begun member.Time, id member.NodeID, past Past) *Machine {
 	saved := past.Saved.resolved(past.HasFacts)
-	hasCluster := past.HasPeers || past.HasFacts || past.WasLast || saved.Bootstrapped
+	hasCluster := past.Peers != NoPeers || past.HasFacts || saved.Bootstrapped
 	if saved.State == Loaded && !hasCluster {
 		saved = Saved{}
 	}
-	return &Machine{id: id, hadPeers: past.HasPeers, phase: searching, saved: saved, entered: begun, asked: begun, pace: askMin}
+	return &Machine{id: id, hadPeers: past.Peers >= PeersKnown, phase: searching, saved: saved, entered: begun, asked: begun, pace: askMin}
 }
 
 // Step decides. Call it when the sight may have changed, and at the [Machine.Deadline]. now must not go backwards.
@@ -238,42 +260,6 @@ func (m *Machine) reviewMatch(s *Sight) {
 	}
 }
 
-func (m *Machine) whileAlone(now member.Time, s *Sight) (d Decision, e event) {
-	showsFacts := func(o Member) bool {
-		if o.Ready {
-			return o.Facts != 0 && (o.Contact || !o.Lone)
-		}
-		return o.Contact && o.Data == Syncing && !o.Lineage.overlaps(m.saved.Lineage)
-	}
-	isChosenCluster := func(o Member) bool { return o.Contact && o.Ready && o.Facts != 0 && m.IsApart(&o.Report) }
-	isBlankContact := func(o Member) bool { return o.Contact && o.Ready && o.Lone && o.Facts == 0 }
-	needsOthers := func(o Member) bool { return !o.Lone && !m.saved.Lineage.covers(o.Lineage) }
-	hasJustMet := now.Sub(m.company.began) < retryMin
-	switch {
-	case s.Others == 0:
-	case s.has(isChosenCluster), s.Facts == 0 && s.has(showsFacts):
-		m.saved = Saved{}
-		if s.has(func(o Member) bool { return o.Contact }) {
-			m.shows = now.Add(quickSync)
-		}
-		return d, reset
-	case s.Others == 1 && s.has(isBlankContact): // its record is all that it has
-		m.inherit(s, s.Members[0])
-		return d, done
-	case s.has(m.IsSource):
-		return d, found
-	case s.has(needsOthers), len(s.Members) == 0, s.Announced && hasJustMet: // other lone nodes may tell their state before the joiner
-		d.Joining = s.hasUnknown() && hasJustMet
-		if d.Joining && s.Announced {
-			d.Err, d.Report.Expects = Error{Cause: ErrLoading, Shows: Everything}, true
-		}
-		m.askSome(now, &d, s.hasUnknown() && now == m.company.changed)
-	default:
-		return d, done
-	}
-	return d, none
-}
-
 // whileWaiting is for a node that has data to show, and denies nothing until it has that of its source, too.
 func (m *Machine) whileWaiting(now member.Time, s *Sight) (d Decision, e event) {
 	last, _ := find(s.Members, m.fetcher.source)
@@ -315,7 +301,7 @@ func (m *Machine) whileMerging(now member.Time, s *Sight) (Decision, event) {
 		return Decision{}, outweighed
 	}
 	d, e := m.follow(now, s, sources)
-	isNeeded := func(o Member) bool { return !o.Optional || m.Lacks(&o.Report) }
+	isNeeded := func(o Member) bool { return o.Need == Required || m.Lacks(&o.Report) }
 	if e == none && m.fetcher.hasRetried(now) && !slices.ContainsFunc(sources, isNeeded) { // anti-entropy brings the rest
 		return Decision{Fetched: d.Source}, done
 	}
@@ -328,8 +314,9 @@ func (m *Machine) whileMerging(now member.Time, s *Sight) (Decision, event) {
 func (m *Machine) follow(now member.Time, s *Sight, sources []Member) (d Decision, e event) {
 	f, state := &m.fetcher, s.Fetch
 	source, _ := find(sources, f.source)
-	if s.Answer.Data < source.Data || (source.Ready && !s.Answer.Ready) { // it has answered before it had the data
-		state.Answered, state.Complete = false, false
+	answeredBeforeData := s.Answer.Data < source.Data || (source.Ready && !s.Answer.Ready)
+	if state.Answered() && answeredBeforeData {
+		state.Stage = Unanswered
 	}
 	ask, complete := f.step(now, state, sources)
 	source, _ = find(sources, f.source)
@@ -343,7 +330,7 @@ func (m *Machine) follow(now member.Time, s *Sight, sources []Member) (d Decisio
 	}
 	d.Fetch, d.Source = ask, f.source
 	d.GetsFacts = s.mayLackFactsOf(source) && (state.Arriving || now.Sub(f.moved) < retryMax)
-	if len(sources) < askFew && !state.Held && now >= f.overdue() {
+	if len(sources) < askFew && state.Stage != Held && now >= f.overdue() {
 		m.askSome(now, &d, false)
 	}
 	return d, none

@@ -19,10 +19,10 @@ var (
 	// Members.
 	ready      = Member{Report: Report{Ready: true, Data: Loaded, Lineage: ours, Facts: 7}}
 	empty      = Member{Report: Report{Ready: true, Data: Loaded, Lineage: ours}}
-	foreign    = Member{Report: Report{Ready: true, Data: Loaded, Lineage: theirs, Facts: 8}, Weight: Foreign}
-	larger     = Member{Report: foreign.Report, Weight: Heavy}
+	foreign    = Member{Report: Report{Ready: true, Data: Loaded, Lineage: theirs, Facts: 8}, Relation: Relation{Weight: Foreign}}
+	larger     = Member{Report: foreign.Report, Relation: Relation{Weight: Heavy}}
 	lone       = Member{Report: Report{Ready: true, Lone: true, Data: Loaded, Lineage: theirs, Facts: 8}}
-	contact    = Member{Report: lone.Report, Contact: true, Wanted: true}
+	contact    = Member{Report: lone.Report, Relation: Relation{Contact: true, Need: Required}}
 	fresh      = Member{}
 	expecting  = Member{Report: Report{Expects: true}}
 	restarting = Member{Report: Report{Data: Loaded, Lineage: ours, Facts: 7}}
@@ -30,10 +30,10 @@ var (
 	gone       = Member{Heard: -1} // it keeps a place in a list
 
 	// Pasts.
-	wasLoaded  = Past{Saved: Saved{State: Loaded, Lineage: ours}, HasPeers: true, HasFacts: true}
-	wasSyncing = Past{Saved: Saved{State: Syncing, Lineage: ours}, HasPeers: true, HasFacts: true}
+	wasLoaded  = Past{Saved: Saved{State: Loaded, Lineage: ours}, Peers: PeersKnown, HasFacts: true}
+	wasSyncing = Past{Saved: Saved{State: Syncing, Lineage: ours}, Peers: PeersKnown, HasFacts: true}
 
-	complete = Fetch{Answered: true, Complete: true}
+	complete = Fetch{Stage: Complete}
 )
 
 // scene is what a node sees from some time on. Its members are a, b, and so on.
@@ -86,7 +86,7 @@ func story(past Past, scenes []scene) string {
 		}
 		d := m.Step(member.Time(now), sight)
 		if !d.Fetched.IsZero() {
-			scenes[0].members[d.Fetched[0]-'a'].Wanted = false
+			scenes[0].members[d.Fetched[0]-'a'].Need = NoNeed
 		}
 		if !d.Fetch.IsZero() {
 			asked = d.Fetch
@@ -146,14 +146,14 @@ func TestANodeIsReadyOnlyWithAllOfItsSource(t *testing.T) {
 			Past{}, []scene{{members: with(ready, ready), fetch: complete, frozen: 'a', moves: true}}, "0s loading, 2.1s synced",
 		},
 		"no member answers":             {Past{}, []scene{{members: with(ready), fetch: Fetch{Refuses: true}}}, "0s loading, 30s stalled+all"},
-		"the rest does not fit":         {Past{}, []scene{{members: with(ready), fetch: Fetch{Answered: true, Refuses: true}}}, "0s loading, 30s synced"},
-		"metadata does not arrive":      {Past{}, []scene{{members: with(ready), fetch: Fetch{Answered: true, Partial: true, Refuses: true}}}, "0s loading, 30s stalled+all"},
+		"the rest does not fit":         {Past{}, []scene{{members: with(ready), fetch: Fetch{Stage: HasMembers, Refuses: true}}}, "0s loading, 30s synced"},
+		"metadata does not arrive":      {Past{}, []scene{{members: with(ready), fetch: Fetch{Stage: LacksMembers, Refuses: true}}}, "0s loading, 30s stalled+all"},
 		"its seeds are of two clusters": {Past{}, []scene{{members: with(ready, larger), fetch: complete}}, "0s loading, 100ms loading+all, 200ms synced"},
 	}.check(t)
 }
 
 func TestARestartedNodeGivesItsPeersTimeBesideAStranger(t *testing.T) {
-	stranger := Member{Report: ready.Report, Stranger: true} // it has synced from the node since
+	stranger := Member{Report: ready.Report, Relation: Relation{Stranger: true}} // it has synced from the node since
 	first := scene{members: with(stranger), fetch: complete}
 	stories{
 		"none answers": {wasLoaded, []scene{first}, "0s starting, 300ms loading, 400ms synced"},
@@ -165,7 +165,7 @@ func TestARestartedNodeGivesItsPeersTimeBesideAStranger(t *testing.T) {
 
 func TestWhenANodeBootstraps(t *testing.T) {
 	const atOnce, waits = "0s starting, 300ms loading, 400ms synced", "0s starting, 5s starting+facts"
-	met, silent, nameless := Found{Seeded: true, Met: true}, Found{Seeded: true, Met: true, Silent: true}, []scene{{found: Found{Nameless: true}}}
+	met, silent, nameless := Found{Seeded: true, Met: true}, Found{Seeded: true, Met: true, Silent: true}, []scene{{found: Found{Lookup: NameAbsent}}}
 	stories{
 		"it has no seeds":          {Past{}, []scene{{}}, "0s ready"},
 		"its peers are gone":       {wasLoaded, []scene{{found: Found{Missing: true}}}, "0s peers, 5s peers+facts, 30s ready"},
@@ -183,6 +183,7 @@ func TestWhenANodeBootstraps(t *testing.T) {
 		"no name, and it is new":             {Past{}, nameless, "0s no name+all"},
 		"no name, and it has stored nothing": {Past{Saved: wasLoaded.Saved}, nameless, "0s no name+all"},
 		"no name, and it was the last":       {Past{Saved: wasLoaded.Saved, HasFacts: true}, nameless, "0s no name+all, 30s ready"},
+		"no name, and its peers have left":   {Past{Saved: wasLoaded.Saved, Peers: PeersLeft}, nameless, "0s no name+all, 30s ready"},
 		"no name, and an operator's word":    {Past{Saved: Saved{Loaded, ours, true}}, nameless, "0s ready"},
 	}.check(t)
 }
@@ -230,7 +231,7 @@ func TestALoneNodeIsTheNewcomer(t *testing.T) {
 		"which stops":                             {Past{}, meets(lone, 0, scene{}), "0s ready, 1s loading+all, 2s ready"},
 		"which hangs":                             {Past{}, meets(lone, 0, scene{members: with(lone)}), "0s ready, 1s loading+all, 31s synced"},
 		"of its contact, which stops":             {Past{}, meets(contact, 0, scene{}), "0s ready, 1s loading+all, 1.2s loading, 2s lost, 32s lost+all"},
-		"of a cluster that it joins, which stops": {Past{}, meets(Member{Report: ready.Report, Contact: true}, 1, scene{}), "0s ready, 1s loading+all, 1.2s loading, 2s lost, 32s lost+all"},
+		"of a cluster that it joins, which stops": {Past{}, meets(Member{Report: ready.Report, Relation: Relation{Contact: true}}, 1, scene{}), "0s ready, 1s loading+all, 1.2s loading, 2s lost, 32s lost+all"},
 		"not of a new node":                       {Past{}, meets(fresh, 1, scene{members: with(fresh)}), "0s ready, 1s synced"},
 		"nor of one that tells nothing":           {Past{}, []scene{{}, {from: s, unknown: 1}}, "0s ready, 1s joining, 3s ready"},
 	}.check(t)
@@ -249,7 +250,7 @@ func TestAMemberWaitsOnlyForALargerClusterThatAnswers(t *testing.T) {
 			Past{},
 			[]scene{
 				{members: with(ready), fetch: complete},
-				{from: s, members: with(ready, Member{Report: ready.Report, Wanted: true, Weight: Heavy}), unknown: 20},
+				{from: s, members: with(ready, Member{Report: ready.Report, Relation: Relation{Need: Required, Weight: Heavy}}), unknown: 20},
 				{from: 2 * s, members: with(ready, ready), unknown: 20},
 			},
 			first + ", 1s loading+all, 2s synced",
@@ -258,6 +259,18 @@ func TestAMemberWaitsOnlyForALargerClusterThatAnswers(t *testing.T) {
 		"a larger one":      {Past{}, meets(larger, larger, complete), first + ", 1s loading+all, 2s synced"},
 		"which stops":       {Past{}, meets(larger, gone, Fetch{}), first + ", 1s loading+all, 2s synced"},
 		"which hangs":       {Past{}, meets(larger, larger, Fetch{}), first + ", 1s loading+all, 31s stale"},
+	}.check(t)
+}
+
+func TestOnlyAnOptionalFetchIsGivenUp(t *testing.T) {
+	joins := func(need Need) []scene {
+		silent := Member{Report: ready.Report, Relation: Relation{Contact: true, Need: need}}
+		return []scene{{members: with(ready), fetch: complete}, {from: s, members: with(silent)}}
+	}
+	stories{
+		"no need":  {Past{}, joins(NoNeed), "0s loading, 100ms synced"},
+		"optional": {Past{}, joins(Optional), "0s loading, 100ms synced, 1s joining, 3s synced"},
+		"required": {Past{}, joins(Required), "0s loading, 100ms synced, 1s joining"},
 	}.check(t)
 }
 
@@ -296,7 +309,7 @@ func TestTheSourceIsAskedAgainAtThePaceOfItsAnswers(t *testing.T) {
 	for want, fetch := range map[string]Fetch{
 		"[0s 2s 6s]":                            {},
 		"[0s 6s]":                               {Delay: 3 * s},
-		"[0s 100ms 300ms 700ms 1.5s 3.1s 5.1s]": {Declined: true},
+		"[0s 100ms 300ms 700ms 1.5s 3.1s 5.1s]": {Stage: Declined},
 	} {
 		m, c := New(0, member.NodeID{'z'}, Past{}), scene{members: with(ready), fetch: fetch}
 		var asked []time.Duration

@@ -17,22 +17,35 @@ type Seeds struct {
 	Remembered []netip.AddrPort
 	// Listed is set if the node is itself among the configured seeds.
 	Listed bool
-	// Unresolved is set if the lookup of a configured seed has failed or not ended, and Nameless if its name does not exist.
-	Unresolved, Nameless bool
-	// EmptyList is set with Nameless if all seeds without an address are commands that have printed nothing.
-	EmptyList bool
+	// Lookup is the worst result among the configured seeds.
+	Lookup Lookup
 }
+
+// Lookup is the result of resolving a seed to its addresses.
+type Lookup uint8
+
+// The results, from the best to the worst. The worse a result is, the more likely it hides a running seed.
+const (
+	// Resolved means that the seed has an address.
+	Resolved Lookup = iota
+	// ListEmpty means that the seed is a command that has printed nothing.
+	ListEmpty
+	// NameAbsent means that the seed's name does not exist. It may be misspelled, or not be published yet.
+	NameAbsent
+	// Unresolved means that the lookup has failed, or has not finished.
+	Unresolved
+)
+
+// isNameless reports whether the lookup has shown that a seed has no address.
+func (l Lookup) isNameless() bool { return l == ListEmpty || l == NameAbsent }
 
 // Found is what has become of the seeds and the former peers of a node.
 type Found struct {
-	// Listed: see [Seeds].
+	// Listed and Lookup: see [Seeds].
 	Listed bool
+	Lookup Lookup
 	// Seeded: a configured seed other than the node has an address, or may have one.
 	Seeded bool
-	// Nameless: the name of a seed does not exist. It may be misspelt, or not be published yet.
-	Nameless bool
-	// EmptyList: see [Seeds].
-	EmptyList bool
 	// Met: a seed or a former peer has answered. A member that has merely joined through this node is neither.
 	Met bool
 	// Silent: a configured seed has neither answered nor refused the connection.
@@ -154,10 +167,14 @@ func (s *Search) Found(known iter.Seq[census.Member]) Found {
 			open--
 		}
 	}
+	unresolved := s.seeds.Lookup == Unresolved
 	return Found{
-		Seeded: s.seeds.Unresolved || len(s.seeds.Addrs) > len(s.seeds.Remembered), Nameless: s.seeds.Nameless, EmptyList: s.seeds.EmptyList, Met: s.met,
-		Silent: s.seeds.Unresolved || len(s.Silent()) > 0, Missing: len(s.unfound(known)) > 0,
-		Listed: s.seeds.Listed,
+		Listed:  s.seeds.Listed,
+		Lookup:  s.seeds.Lookup,
+		Seeded:  unresolved || len(s.seeds.Addrs) > len(s.seeds.Remembered),
+		Met:     s.met,
+		Silent:  unresolved || len(s.Silent()) > 0,
+		Missing: len(s.unfound(known)) > 0,
 	}
 }
 
@@ -171,7 +188,7 @@ func (s *Search) Silent() []netip.AddrPort {
 // Unanswered returns what [census.Count].Unanswered says, for a node that has saved some state.
 func (s *Search) Unanswered(saved State) bool {
 	mayRun := func(addr netip.AddrPort) bool { return s.outcomes[addr] != refused }
-	mayExist := s.seeds.Unresolved || (s.seeds.Nameless && saved != Loaded)
+	mayExist := s.seeds.Lookup == Unresolved || (s.seeds.Lookup.isNameless() && saved != Loaded)
 	return !s.company && (mayExist || slices.ContainsFunc(s.seeds.Addrs, mayRun))
 }
 

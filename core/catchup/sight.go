@@ -28,17 +28,35 @@ type Member struct {
 	ID member.NodeID
 	Report
 	Heard member.Time // when that was
-	// Contact is set if it has answered a join of this node, Joiner if it has joined here, and Near if it is in the same zone.
-	Contact, Joiner, Near bool
-	// Wanted is set from when [Machine.Wants] has held for it until [Decision.Fetched] names it, or it has the same facts.
-	Wanted bool
-	// Optional is set if it is wanted only because the application has joined it. Within a cluster, that fetch is tried once.
-	Optional bool
+	Near  bool        // it is in the same zone
+	Relation
+}
+
+// Relation is what has happened between the node and a member. A [Report] describes only the present, but the choice of
+// a source also depends on how the two nodes met. A later report therefore never clears a flag or lowers the weight.
+type Relation struct {
+	// Contact is set if the member has answered a join of this node, and Joiner if it has joined here. Both may be set.
+	Contact, Joiner bool
 	// Stranger is set if [Machine.IsStranger] has ever held for it.
 	Stranger bool
 	// Weight is the highest that [Machine.Weigh] has returned for it.
 	Weight Weight
+	// Need only rises, until [Decision.Fetched] names the member or the node has the same facts.
+	Need Need
 }
+
+// Need says whether a join obliges the node to fetch from its contact, whatever the contact's lineage is.
+type Need uint8
+
+// The needs, from the weakest to the strongest.
+const (
+	// NoNeed leaves it to the member's report whether the member is a source.
+	NoNeed Need = iota
+	// Optional means that the application has joined the member. Within a cluster, the node tries that fetch once.
+	Optional
+	// Required means that the member may have facts that no cluster has yet; see [Machine.Wants].
+	Required
+)
 
 // Weight says what a node gives up while it lacks the data of a member's cluster.
 type Weight uint8
@@ -110,11 +128,13 @@ func (s *Sight) filter(wanted func(Member) bool) (members []Member) {
 	return members
 }
 
-// without returns the sight in which a member is no longer wanted.
+// without returns the sight in which a member is no longer needed.
 func (s Sight) without(fetched member.NodeID) *Sight {
 	s.Members = slices.Clone(s.Members)
 	for i := range s.Members {
-		s.Members[i].Wanted = s.Members[i].Wanted && s.Members[i].ID != fetched
+		if s.Members[i].ID == fetched {
+			s.Members[i].Need = NoNeed
+		}
 	}
 	return &s
 }

@@ -9,11 +9,11 @@ import (
 func (m *Machine) IsSource(o Member) bool {
 	switch m.phase {
 	case searching, syncing:
-		return o.Ready && m.completes(o) && (!o.Stranger || !m.company.isNew)
+		return o.Ready && m.completes(o) && (!o.Stranger || m.company.age >= settle)
 	case alone, joining:
-		return o.Wanted || m.brings(o)
+		return o.Need != NoNeed || m.brings(o)
 	}
-	return o.Wanted || (m.Lacks(&o.Report) && (o.Contact || o.Weight > Light))
+	return o.Need != NoNeed || (m.Lacks(&o.Report) && (o.Contact || o.Weight > Light))
 }
 
 // Lacks reports whether a member has the data of a cluster that is not in the node's lineage.

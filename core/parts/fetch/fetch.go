@@ -45,7 +45,9 @@ type Config struct {
 	Out      *effect.Out
 }
 
-// Fetcher makes one fetch at a time.
+// Fetcher finds out when the node has everything that a source had. Under constant writes the two nodes may never
+// be equal, so the source's answer fixes the target. The fetcher makes one fetch at a time, whose stage only advances.
+// A fetch is complete only when readers see the whole target.
 type Fetcher struct {
 	node     Node
 	id       member.NodeID
@@ -75,7 +77,6 @@ type fetch struct {
 	from       member.NodeID
 	began      member.Time // when the digest was sent, to the millisecond as its echo
 	first      member.Time // the same for the first of the digests that the member has not answered
-	declined   bool        // its vector has come without entries
 	factsAsOf  member.Time // as of when the answer is evidence for facts; see [freshness.Ledger.Weigh]
 	stage      stage
 	askedFacts bool                         // the request for the writes went with the digest
@@ -103,10 +104,14 @@ const (
 	idle   stage = iota
 	wanted       // for the end of a transfer of members
 	awaitsEntries
+	declined // still for the entries, although a vector without entries has shown that the member is busy
 	awaitsVector
 	awaitsData // for what the entries and the vector have named
 	complete
 )
+
+// acceptsEntries reports whether the digest has been sent, and no entries have answered it yet.
+func (s stage) acceptsEntries() bool { return s == awaitsEntries || s == declined }
 
 // questionMax is how long the answer to a question of a fetch is waited for.
 const questionMax = 5 * time.Second
@@ -117,7 +122,7 @@ const FollowsMax = 3
 
 // AwaitsVector reports whether the next vector of the member may be for the fetch.
 func (f *Fetcher) AwaitsVector(now member.Time) bool {
-	return (f.stage == awaitsEntries || f.stage == awaitsVector) && now.Sub(f.began) < questionMax
+	return (f.stage.acceptsEntries() || f.stage == awaitsVector) && now.Sub(f.began) < questionMax
 }
 
 // AwaitsMembers reports whether records or metadata are missing that the member has listed.
@@ -198,7 +203,7 @@ func (f *Fetcher) Start(now member.Time) {
 
 // OnEntries notes what is missing, if some entries answer the fetch, and reports whether they do. asked is when their digest was sent.
 func (f *Fetcher) OnEntries(from effect.Peer, entries wire.Entries, asked, factsAsOf member.Time) bool {
-	if f.stage != awaitsEntries || from.ID != f.from || from.Lane != effect.Stream || asked < f.first {
+	if !f.stage.acceptsEntries() || from.ID != f.from || from.Lane != effect.Stream || asked < f.first {
 		return false
 	}
 	f.missing = make(map[member.NodeID]wire.Stamp)
@@ -301,8 +306,8 @@ func (f *Fetcher) OnVector(from effect.Peer, v *wire.Vector, body []byte) (handl
 	if from.ID != f.from || from.Lane != effect.Stream || !v.Ask || v.Covered != wire.AllSlices {
 		return false
 	}
-	if f.stage == awaitsEntries {
-		f.declined, f.isNews = true, true
+	if f.stage.acceptsEntries() {
+		f.stage, f.isNews = declined, true
 	}
 	if f.stage != awaitsVector {
 		return false
@@ -336,8 +341,7 @@ func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 	if f.announced != nil {
 		f.node.CopyAnnounced(f.announced)
 	}
-	isAnswered := f.stage >= awaitsData && !f.knowsOtherRun()
-	if isAnswered && f.stage == awaitsData {
+	if f.isCollecting() {
 		maps.DeleteFunc(f.missing, f.Holds)
 		f.pending = slices.DeleteFunc(f.pending, func(s wire.Stamp) bool {
 			_, pending := f.node.Pending(s.ID)
@@ -354,9 +358,28 @@ func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 	}
 	sender, coming := f.facts.Coming(now)
 	return catchup.Fetch{
-		Answered: isAnswered, Complete: f.stage == complete, Partial: len(f.missing) > 0,
-		Held: f.stage == wanted, Receiving: f.incoming.Busy(now), Advanced: f.advanced,
-		Declined: f.declined && f.stage == awaitsEntries, Sent: f.began, Delay: f.delay, Sender: sender, Bytes: f.bytes,
+		Stage: f.reportedStage(), Receiving: f.incoming.Busy(now), Advanced: f.advanced,
+		Sent: f.began, Delay: f.delay, Sender: sender, Bytes: f.bytes,
 		Progress: f.progress, Arriving: coming > 0, Refuses: f.facts.HasRefused(),
 	}
+}
+
+// isCollecting reports whether the fetch has a valid answer, and waits for the data that the answer names.
+func (f *Fetcher) isCollecting() bool { return f.stage == awaitsData && !f.knowsOtherRun() }
+
+// reportedStage returns the stage in the terms of package catchup, which does not know the messages of a fetch.
+func (f *Fetcher) reportedStage() catchup.Stage {
+	switch {
+	case f.stage == wanted:
+		return catchup.Held
+	case f.stage == declined:
+		return catchup.Declined
+	case f.stage == complete:
+		return catchup.Complete
+	case !f.isCollecting():
+		return catchup.Unanswered
+	case f.AwaitsMembers():
+		return catchup.LacksMembers
+	}
+	return catchup.HasMembers
 }

@@ -117,12 +117,16 @@ func (c *Contact) substitute(now member.Time, joiner member.NodeID) (id member.N
 	return id, ok
 }
 
-// established returns a random member that has been alive for longer than a rush lasts, and has published no mark.
+// established returns a random member that has been alive for longer than a rush lasts, and so should have a whole view.
+//
+// In a cluster with members of release 0.5 or 0.6, unready members publish [wire.LoadingKey], and are skipped. In other
+// clusters nobody publishes that key, so the member may be unready. That is safe, because its answer to the join includes
+// its startup state, and the joiner then looks for another source.
 func (c *Contact) established(now member.Time, joiner member.NodeID) (member.NodeID, bool) {
 	for _, candidate := range c.swim.Contacts(nil, candidatesMax) {
 		v, _ := c.swim.Lookup(candidate.ID)
-		_, loading := c.metadata.Lookup(candidate.ID, wire.LoadingKey)
-		if candidate.ID != joiner && v.Claim.State == member.Alive && now.Sub(v.Since) > rushMax && !loading {
+		_, hasLegacyMark := c.metadata.Lookup(candidate.ID, wire.LoadingKey)
+		if candidate.ID != joiner && v.Claim.State == member.Alive && now.Sub(v.Since) > rushMax && !hasLegacyMark {
 			return candidate.ID, true
 		}
 	}

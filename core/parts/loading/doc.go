@@ -6,8 +6,8 @@
 //
 //   - loader.go: the news that may change a decision, and how often one is made;
 //   - look.go: what package catchup sees, and what becomes of its decision;
-//   - states.go: the messages;
-//   - peers.go: what is kept of them;
+//   - states.go: when startup states are sent and requested, over which transport, and which joins require a fetch;
+//   - peers.go: what the node remembers of each member, in which a newer state is never replaced by an older state;
 //   - merge.go: the sizes of two clusters that meet;
 //   - founder.go: the wait for the disk of a node that has bootstrapped;
 //   - legacy.go: members of releases 0.5 and 0.6, which publish their state as metadata.

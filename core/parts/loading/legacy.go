@@ -89,8 +89,8 @@ func (l *Loader) addLegacy(now member.Time, s *catchup.Sight) {
 		if isUnproven {
 			r.Facts = 0
 		}
-		p := l.peers.byID[id]
-		s.Members = append(s.Members, catchup.Member{ID: id, Report: r, Heard: now, Contact: p != nil && p.contact})
+		relation := catchup.Relation{Contact: l.peers.isContact(id)}
+		s.Members = append(s.Members, catchup.Member{ID: id, Report: r, Heard: now, Relation: relation})
 	}
 	l.hasLegacy = len(s.Members) > first
 	for i := first; i < len(s.Members); i++ {

@@ -44,17 +44,20 @@ type Config struct {
 // Options say how a node begins.
 type Options struct {
 	Saved catchup.Saved
-	// HasPeers is set if the node has the addresses of former members. With UnnamedPeers it has neither their names nor
-	// seeds, and waits for a ready one.
-	HasPeers     bool
-	UnnamedPeers bool
-	// WasLast is [catchup.Past.WasLast].
-	WasLast bool
+	// Peers is raised to [catchup.PeersKnown] if [Loader.Expect] has named any member.
+	Peers catchup.FormerPeers
 	// Saves is set if the driver answers [catchup.Status.AwaitsDisk] with [Loader.OnFoundingSaved].
 	Saves bool
 }
 
-// Loader gets a node its cluster's data. Until [Loader.Begin], the node counts as ready, and says so only if it is asked.
+// Loader gets a node its cluster's data. A [catchup.Machine] can neither read the member table nor send messages, so the
+// loader collects the machine's input, and carries out its decisions. It keeps these invariants:
+//
+//   - The status and the startup state of the node change only in look, which steps the machine.
+//   - Each change of the startup state gets a higher sequence number, so members can ignore an overtaken state.
+//   - A state that a member has sent counts only while that member is live and has not restarted.
+//
+// Until [Loader.Begin], the node counts as ready, and says so only if it is asked.
 type Loader struct {
 	node     Node
 	id       member.NodeID
@@ -74,14 +77,15 @@ type Loader struct {
 	source member.NodeID
 	silent []netip.AddrPort // see SilentSeeds
 
-	unnamedPeers, lacksKey, saves bool
-	saving                        effect.Timer // see awaitDisk
+	former   catchup.FormerPeers // see Options.Peers
+	lacksKey bool                // see SetLacksKey
+	saves    bool                // see Options.Saves
+	saving   effect.Timer        // see awaitDisk
 
 	peers        peers
 	hasLegacy    bool         // a member of an earlier release may be live
 	explicitJoin bool         // see OnJoining
-	referred     bool         // see OnReferral
-	viewDue      effect.Timer // runs for a moment after a referral
+	viewDue      effect.Timer // runs for a moment after a referral, and is never stopped
 	hasDatagrams bool         // a member has told its state in one
 	size         stableSize
 	cursor       int            // the member that was considered last for a question
@@ -115,10 +119,11 @@ func New(cfg Config) *Loader {
 
 // Begin makes the node look for its cluster's data.
 func (l *Loader) Begin(now member.Time, o Options) {
-	l.machine = catchup.New(now, l.id, catchup.Past{
-		Saved: o.Saved, HasPeers: o.HasPeers || l.search.HasFormer(), HasFacts: l.factsHash() != 0, WasLast: o.WasLast,
-	})
-	l.unnamedPeers, l.saves = o.UnnamedPeers, o.Saves
+	l.former, l.saves = o.Peers, o.Saves
+	if l.search.HasFormer() {
+		l.former = max(l.former, catchup.PeersKnown)
+	}
+	l.machine = catchup.New(now, l.id, catchup.Past{Saved: o.Saved, Peers: l.former, HasFacts: l.factsHash() != 0})
 	l.nextLook.Set(now)
 	l.allowed = now.Add(-lookBurst * lookEvery)
 }
@@ -244,7 +249,7 @@ func (l *Loader) onEvent(now member.Time, e *effect.Event) bool {
 		l.search.OnAnswer(e.Addr)
 		l.contact = e.ID
 		if l.isLegacy(e.ID) {
-			l.peers.add(now, e.ID).contact = true
+			l.peers.add(now, e.ID).Contact = true
 		}
 	} else if !e.Claim.State.Valid() && !catchup.OwnsKey(e.Key) {
 		return false

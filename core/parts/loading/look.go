@@ -32,7 +32,7 @@ func (l *Loader) look(now member.Time) {
 		l.node.Fetch(d.Fetch, l.tells(d.Fetch)) // its answer then says whether it had the data by that time
 	}
 	if p := l.peers.byID[d.Fetched]; p != nil {
-		p.wanted = false
+		p.Need = catchup.NoNeed
 	}
 	if d.Abandon {
 		l.facts.Abandon(now)
@@ -62,7 +62,9 @@ func (l *Loader) sight(now member.Time) *catchup.Sight {
 	}
 	for _, p := range l.peers.all {
 		if l.isCurrent(p) {
-			p.wanted = p.wanted && (p.state.Facts != s.Facts || s.Hidden)
+			if p.state.Facts == s.Facts && !s.Hidden {
+				p.Need = catchup.NoNeed
+			}
 			s.Members = append(s.Members, p.member())
 		}
 		s.Announced = s.Announced || (p.hasFacts && p.state == nil)
@@ -114,14 +116,14 @@ func (l *Loader) zone(id member.NodeID) string {
 
 func (l *Loader) found() catchup.Found {
 	found := l.search.Found(l.node.Known())
-	found.Missing = found.Missing || l.unnamedPeers
+	found.Missing = found.Missing || l.former == catchup.PeersUnnamed
 	return found
 }
 
 func (l *Loader) seeds() (ids []member.NodeID) {
 	for id := range l.swim.Others() {
 		addr, _ := l.swim.Addr(id)
-		if p := l.peers.byID[id]; l.search.IsSeed(addr) || (p != nil && p.contact) { // a contact may advertise another address
+		if l.search.IsSeed(addr) || l.peers.isContact(id) { // a contact may advertise another address
 			ids = append(ids, id)
 		}
 	}

@@ -20,7 +20,7 @@ const forwardShare = 4
 func (l *Loader) weigh(now member.Time, p *peer) {
 	r := reportOf(p.state)
 	if !l.machine.HasSynced() {
-		p.weight = catchup.Heavy
+		p.Weight = catchup.Heavy
 		return
 	}
 	if !l.machine.IsApart(&r) {
@@ -33,7 +33,7 @@ func (l *Loader) weigh(now member.Time, p *peer) {
 		if other.cluster != p.cluster {
 			continue
 		}
-		isNews = isNews && other.weight == catchup.Light
+		isNews = isNews && other.Weight == catchup.Light
 		if l.isLive(other.id) {
 			listed++
 		}
@@ -47,8 +47,8 @@ func (l *Loader) weigh(now member.Time, p *peer) {
 	if mayCountThisSide && p.state.Kind != wire.SyncForwarded { // who forwards a size has already corrected it
 		size = max(met, p.state.Size-own, min(p.state.Size, 2)) // in doubt it is a cluster, so that this node says that it is stale
 	}
-	p.weight = max(p.weight, l.machine.Weigh(size, own, r.Facts != 0 && l.factsHash() == 0))
-	if isNews && p.weight > catchup.Light && own <= forwardShare*size {
+	p.Weight = max(p.Weight, l.machine.Weigh(size, own, r.Facts != 0 && l.factsHash() == 0))
+	if isNews && p.Weight > catchup.Light && own <= forwardShare*size {
 		p.state.Size = size
 		l.forward(p)
 	}

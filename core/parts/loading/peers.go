@@ -13,19 +13,15 @@ import (
 
 // peer is a member with which this node has exchanged states. A node that has synced keeps only those of other clusters.
 type peer struct {
-	id       member.NodeID
-	state    *wire.SyncState // the latest; nil until it has told one
-	heard    member.Time     // when it has done so, or was added
-	weight   catchup.Weight
-	cluster  catchup.Founding // if it was of another cluster when they met
-	contact  bool             // it has answered a join of this node
-	joiner   bool             // this node has answered a join of it
-	wanted   bool             // see [catchup.Member.Wanted]
-	optional bool             // see [catchup.Member.Optional]
-	stranger bool             // see [catchup.Member.Stranger]
-	hasFacts bool             // its join has said that it is ready, and has facts
-	asked    bool             // for its state
-	follows  bool             // it is told when the state of this node changes
+	id      member.NodeID
+	state   *wire.SyncState  // the latest; nil until it has told one
+	heard   member.Time      // when it has done so, or was added
+	cluster catchup.Founding // if it was of another cluster when they met
+
+	catchup.Relation
+	hasFacts bool // its join has said that it is ready, and has facts
+	asked    bool // for its state
+	follows  bool // it is told when the state of this node changes
 
 	question effect.Timer // runs while its answer may be on the way
 	stream   effect.Timer // runs while a stream to it is likely to be open
@@ -58,6 +54,12 @@ func (ps *peers) add(now member.Time, id member.NodeID) *peer {
 	return p
 }
 
+// isContact reports whether a member has answered a join of this node.
+func (ps *peers) isContact(id member.NodeID) bool {
+	p := ps.byID[id]
+	return p != nil && p.Contact
+}
+
 func (ps *peers) remove(unwanted func(*peer) bool) {
 	ps.all = slices.DeleteFunc(ps.all, func(p *peer) bool {
 		isUnwanted := unwanted(p)
@@ -79,11 +81,11 @@ func (p *peer) take(now member.Time, s *wire.SyncState) {
 }
 
 func (p *peer) member() catchup.Member {
-	return catchup.Member{
-		ID: p.id, Report: reportOf(p.state), Heard: p.heard, Contact: p.contact, Joiner: p.joiner,
-		Wanted: p.wanted, Optional: p.optional, Stranger: p.stranger, Weight: p.weight,
-	}
+	return catchup.Member{ID: p.id, Report: reportOf(p.state), Heard: p.heard, Relation: p.Relation}
 }
+
+// isReady reports whether the peer has said that it is ready.
+func (p *peer) isReady() bool { return p.state != nil && p.state.Ready }
 
 func reportOf(s *wire.SyncState) catchup.Report {
 	return catchup.Report{

@@ -82,7 +82,7 @@ func (l *Loader) AddToJoinAnswer(now member.Time, to member.NodeID, serves bool)
 	l.addWithSize(wire.SyncContact, l.sizeBeforeJoin(to))
 	if !l.status.Settled {
 		p := l.peers.add(now, to)
-		p.joiner, p.follows = true, !l.report.Ready
+		p.Joiner, p.follows = true, !l.report.Ready
 		p.question.Start(now, questionWait)
 		p.stream.Start(now, streamKept)
 	}
@@ -92,11 +92,13 @@ func (l *Loader) AddToJoinAnswer(now member.Time, to member.NodeID, serves bool)
 // and syncs from the member that answers in their place, or from a random one. Otherwise a whole crowd would fetch from one seed.
 func (l *Loader) OnReferral(now member.Time) {
 	if l.machine != nil && !l.machine.HasSynced() && !l.report.Lone && l.source.IsZero() {
-		l.referred = true
 		l.viewDue.Start(now, 2*questionWait)
-		l.peers.remove(func(p *peer) bool { return !p.contact && p.state != nil && p.state.Ready })
+		l.peers.remove(func(p *peer) bool { return !p.Contact && p.isReady() })
 	}
 }
+
+// wasReferred reports whether a contact has ever referred this node to another member while the node had no source.
+func (l *Loader) wasReferred() bool { return !l.viewDue.Stopped() }
 
 // OnFetchAnswer notes that a member has answered the fetch. Its state follows in the same payload.
 func (l *Loader) OnFetchAnswer(from member.NodeID) { l.answering = from }
@@ -123,7 +125,7 @@ func (l *Loader) OnState(now member.Time, from effect.Peer, s *wire.SyncState) {
 			l.answer = reportOf(s)
 		}
 	case wire.SyncForwarded:
-		if l.referred && !l.machine.HasSynced() {
+		if l.wasReferred() && !l.machine.HasSynced() {
 			return
 		}
 		from = effect.Peer{ID: s.About}
@@ -139,33 +141,40 @@ func (l *Loader) willWaitFor(contact *wire.SyncState) bool {
 	return l.report.Lone && l.report.Ready && hasOwnFacts
 }
 
-// wants reports whether this node must fetch from a contact. An application that joins a member of its own cluster gets
+// needOf returns whether this node must fetch from a contact. An application that joins a member of its own cluster gets
 // that member's facts, too. Of many such contacts the first is enough, since on a busy cluster they all differ. A full store
 // would wait in vain.
-func (l *Loader) wants(contact *catchup.Report) bool {
+func (l *Loader) needOf(contact *catchup.Report) catchup.Need {
 	isRefresh := l.explicitJoin && l.status.Settled && contact.Ready && contact.Facts != 0 && !l.facts.HasRefused()
-	return isRefresh || l.machine.Wants(contact)
+	switch {
+	case l.machine.Wants(contact):
+		return catchup.Required
+	case isRefresh:
+		return catchup.Optional
+	}
+	return catchup.NoNeed
 }
 
 // keep stores a state that may change a decision.
 func (l *Loader) keep(now member.Time, from effect.Peer, s *wire.SyncState) {
-	o := catchup.Member{Report: reportOf(s), Contact: s.Kind == wire.SyncContact}
-	o.Wanted = o.Contact && l.wants(&o.Report)
+	r := reportOf(s)
+	isContact := s.Kind == wire.SyncContact
+	need := catchup.NoNeed
+	if isContact {
+		need = l.needOf(&r)
+	}
 	if l.peers.byID[from.ID] == nil {
-		isUseless := l.status.Settled && !o.Wanted && !l.machine.Lacks(&o.Report)
+		isUseless := l.status.Settled && need == catchup.NoNeed && !l.machine.Lacks(&r)
 		if isUseless || len(l.peers.all) >= l.swim.Len()+strangersMax {
 			return
 		}
 	}
 	p := l.peers.add(now, from.ID)
 	p.take(now, s)
-	p.contact = p.contact || o.Contact
-	if o.Wanted {
-		p.optional = (p.optional || !p.wanted) && !l.machine.Wants(&o.Report)
-		p.wanted = true
-	}
-	p.stranger = p.stranger || l.machine.IsStranger(&o.Report)
-	waitsToo := o.Contact && !o.Ready
+	p.Contact = p.Contact || isContact
+	p.Need = max(p.Need, need)
+	p.Stranger = p.Stranger || l.machine.IsStranger(&r)
+	waitsToo := isContact && !r.Ready
 	p.follows = p.follows || waitsToo || s.Kind == wire.SyncQuestion
 	if from.Lane == effect.Stream {
 		p.stream.Start(now, streamKept)
@@ -202,8 +211,7 @@ func (l *Loader) setReport(now member.Time, r catchup.Report) {
 		return
 	}
 	for _, p := range l.peers.all {
-		isReady := p.state != nil && p.state.Ready
-		if p.follows && !isReady && l.isLive(p.id) {
+		if p.follows && !p.isReady() && l.isLive(p.id) {
 			l.send(now, p, wire.SyncNotice)
 		}
 	}

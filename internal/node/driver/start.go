@@ -130,16 +130,13 @@ func (d *Driver) newLoop(cfg *Config, at place) (*Loop, error) {
 	if search.Next() == member.Never { // there are no seeds
 		d.becomeJoined()
 	} else {
-		machine.Step(0, &core.Seeds{Unresolved: true})
+		machine.Step(0, &core.Seeds{Lookup: catchup.Unresolved})
 	}
 	saved := catchup.Presumed(len(cfg.Peers)+len(cfg.PeerNames) > 0 || machine.SharedRoots().Context != 0)
 	if cfg.CatchUp != nil {
 		saved = *cfg.CatchUp
 	}
-	machine.Step(0, &core.CatchUp{
-		Saved: saved, Saves: cfg.Save != nil, HasPeers: len(cfg.Peers) > 0, UnnamedPeers: len(cfg.Peers) > 0 && len(cfg.PeerNames)+len(cfg.Seeds) == 0,
-		WasLast: cfg.WasLast,
-	})
+	machine.Step(0, &core.CatchUp{Saved: saved, Peers: cfg.formerPeers(), Saves: cfg.Save != nil})
 	id, wall := cfg.Identity.ID(), d.base.Round(0)
 	l = &Loop{
 		protocol: protocol{
@@ -230,7 +227,7 @@ type Config struct {
 	Seeds, Peers   []string
 	PeerNames      []string
 	CatchUp        *catchup.Saved    // from the data directory; nil if that has none
-	WasLast        bool              // see [catchup.Past]
+	WasLast        bool              // see [catchup.PeersLeft]
 	Port           uint16            // of seeds that are given without one
 	Meta           map[string][]byte // with the zone among its keys
 	GuardShare     int
@@ -259,4 +256,17 @@ type Config struct {
 	// OnProbe is called in the loop with the round-trip time of each probe that was answered
 	// directly. It must not be nil.
 	OnProbe func(rtt time.Duration)
+}
+
+// formerPeers returns what the node remembers of the other members of its last run.
+func (cfg *Config) formerPeers() catchup.FormerPeers {
+	switch {
+	case len(cfg.Peers) > 0 && len(cfg.PeerNames)+len(cfg.Seeds) == 0:
+		return catchup.PeersUnnamed
+	case len(cfg.Peers) > 0:
+		return catchup.PeersKnown
+	case cfg.WasLast:
+		return catchup.PeersLeft
+	}
+	return catchup.NoPeers
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -75,7 +76,7 @@ func TestPodsFindEachOtherAlthoughDNSRepeatsThatTheirNameDoesNotExist(t *testing
 			}
 			s.Asked(now, nil)
 		}
-		if got != c.want || s.Found().Nameless != (c.want == "") {
+		if got != c.want || (s.Found().Lookup == catchup.NameAbsent) != (c.want == "") {
 			t.Errorf("%s: found %q with %+v, want %q", name, got, s.Found(), c.want)
 		}
 	}

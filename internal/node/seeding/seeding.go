@@ -85,14 +85,14 @@ type Search struct {
 	next     member.Time        // when the next round begins; member.Never during a round
 	stopped  bool
 	joined   bool
-	lookups  lookups
-	failures int    // failed rounds so far, until the node has joined
-	problem  string // the error of name resolution that was logged last
-	refusal  string // the error of joining that was logged last
-	cause    error  // refusal as an error, joined from those of all contacts
-	lookup   string // problem without what commands have printed
-	resolved bool   // Resolved has been called
-	alone    bool   // as Resolved has returned it last
+	lookups  catchup.Lookup // the worst result of the last lookups of the configured seeds
+	failures int            // failed rounds so far, until the node has joined
+	problem  string         // the error of name resolution that was logged last
+	refusal  string         // the error of joining that was logged last
+	cause    error          // refusal as an error, joined from those of all contacts
+	lookup   string         // problem without what commands have printed
+	resolved bool           // Resolved has been called
+	alone    bool           // as Resolved has returned it last
 
 	pod podSearch
 
@@ -105,16 +105,6 @@ type Search struct {
 	// count as its own, but are tried again: a load balancer may choose another node next.
 	ledBack map[netip.AddrPort]member.Time
 }
-
-// lookups is the worst outcome of the last lookups of the configured seeds.
-type lookups uint8
-
-const (
-	allFound lookups = iota
-	listEmpty
-	nameAbsent
-	lookupFailed
-)
 
 // New returns a search that begins at once, or never if there are no seeds.
 func New(c Config) (*Search, error) {
@@ -209,7 +199,7 @@ func (s *Search) Problem() string {
 // itself, and the name of another has never had an address. Otherwise it is empty. A name that has lost its
 // address does not count, since that is what a stopped container looks like.
 func (s *Search) Doubt() string {
-	if s.stopped || s.lookups != nameAbsent || !s.isOnlySeed() || !slices.Contains(s.existed[:s.listed], false) {
+	if s.stopped || s.lookups != catchup.NameAbsent || !s.isOnlySeed() || !slices.Contains(s.existed[:s.listed], false) {
 		return ""
 	}
 	return "this node is the only seed that it can resolve, so another seed may have started a second cluster: " + s.lookup
@@ -263,18 +253,18 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 	}
 	s.resolved, s.lookup = true, describe(resolve.WithoutOutput(res.Errs))
 	s.pod.resolving = false
-	s.lookups = allFound
+	s.lookups = catchup.Resolved
 	for i, err := range res.Errs {
-		outcome := allFound
+		outcome := catchup.Resolved
 		switch {
 		case err == nil:
 			s.found[i] = res.Found[i]
 		case errors.Is(err, resolve.ErrEmptyList):
-			s.found[i], outcome = nil, listEmpty
+			s.found[i], outcome = nil, catchup.ListEmpty
 		case errors.Is(err, resolve.ErrNoAddress):
-			s.found[i], outcome = res.Found[i], nameAbsent
+			s.found[i], outcome = res.Found[i], catchup.NameAbsent
 		default:
-			s.seeds[i], outcome = s.seeds[i].Patient(), lookupFailed
+			s.seeds[i], outcome = s.seeds[i].Patient(), catchup.Unresolved
 			if len(res.Found[i]) > 0 {
 				s.found[i] = res.Found[i]
 			}
@@ -294,7 +284,7 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 	if len(s.ledBack) > 0 && !s.stopped {
 		contacts = append(contacts, s.rechecks()...)
 	}
-	alone = s.lookups != lookupFailed && len(s.others(s.found[:s.listed])) == 0
+	alone = s.lookups != catchup.Unresolved && len(s.others(s.found[:s.listed])) == 0
 	s.alone = alone
 	return others, contacts, alone
 }
@@ -303,15 +293,14 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 // until the node has members. The doubt that is left then is [Search.Doubt].
 func (s *Search) isOnlySeed() bool {
 	isSeed := slices.ContainsFunc(slices.Concat(s.found[:s.listed]...), s.IsOwn)
-	return s.alone && (s.lookups == allFound || (isSeed && s.Machine.Live() > 1))
+	return s.alone && (s.lookups == catchup.Resolved || (isSeed && s.Machine.Live() > 1))
 }
 
 // Found returns the result of the last lookups, for the protocol.
 func (s *Search) Found() catchup.Seeds {
 	configured := s.others(s.found[:len(s.Seeds)])
-	seeds := catchup.Seeds{Addrs: s.others(s.found), Unresolved: s.lookups == lookupFailed, EmptyList: s.lookups == listEmpty}
+	seeds := catchup.Seeds{Addrs: s.others(s.found), Lookup: s.lookups}
 	seeds.Listed = slices.ContainsFunc(slices.Concat(s.found[:len(s.Seeds)]...), s.IsOwn)
-	seeds.Nameless = seeds.EmptyList || s.lookups == nameAbsent
 	seeds.Remembered = slices.DeleteFunc(slices.Clone(seeds.Addrs), func(a netip.AddrPort) bool {
 		_, is := slices.BinarySearchFunc(configured, a, netip.AddrPort.Compare)
 		return is

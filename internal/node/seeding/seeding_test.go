@@ -177,7 +177,7 @@ func (r slowResolver) LookupNetIP(ctx context.Context, _, _ string) ([]netip.Add
 func TestANameThatDoesNotExistIsNoFailedLookup(t *testing.T) {
 	s := search(t, Config{Seeds: []string{"seed.example"}})
 	s.Resolved(resolve.Resolution{Found: make([][]netip.AddrPort, 1), Errs: []error{resolve.ErrNoAddress}})
-	if got := s.Found(); !got.Nameless || got.Unresolved {
+	if got := s.Found(); got.Lookup != catchup.NameAbsent {
 		t.Errorf("%+v", got)
 	}
 }
