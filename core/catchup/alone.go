@@ -45,21 +45,21 @@ func (m *Machine) whileAlone(now member.Time, s *Sight) (Decision, event) {
 
 // isContactInOtherCluster reports whether the node has joined o, and o is a ready member of another cluster that has facts.
 func (m *Machine) isContactInOtherCluster(o Member) bool {
-	return o.Contact && o.Ready && o.Facts != 0 && m.IsApart(&o.Report)
+	return o.Contact && o.Ready() && o.Facts != 0 && m.IsApart(&o.Report)
 }
 
 // provesFactsExist reports whether o shows an empty node that it belongs to a cluster with facts. A ready member with
 // facts does so, unless it is a single node that this node has not joined. A contact that is still syncing the
 // facts of another cluster does so too.
 func (m *Machine) provesFactsExist(o Member) bool {
-	if o.Ready {
+	if o.Ready() {
 		return o.Facts != 0 && (o.Contact || !o.Lone)
 	}
 	return o.Contact && o.Data == Syncing && !o.Lineage.overlaps(m.saved.Lineage)
 }
 
 // isEmptyLoneContact reports whether the node has joined o, and o is a ready single node without facts.
-func isEmptyLoneContact(o Member) bool { return o.Contact && o.Ready && o.Lone && o.Facts == 0 }
+func isEmptyLoneContact(o Member) bool { return o.Contact && o.Ready() && o.Lone && o.Facts == 0 }
 
 // namesOtherCluster reports whether o has or is fetching the data of a cluster that is not in the node's lineage.
 func (m *Machine) namesOtherCluster(o Member) bool {
@@ -82,7 +82,7 @@ func (m *Machine) awaitStates(now member.Time, s *Sight) (d Decision) {
 	d.Joining = s.hasUnknown() && m.hasJustMet()
 	if d.Joining && s.Announced {
 		d.Err = Error{Cause: ErrLoading, Shows: Everything}
-		d.Report.Expects = true
+		d.Report.Readiness = Expecting
 	}
 	isUrgent := s.hasUnknown() && now == m.company.changed
 	m.askSome(now, &d, isUrgent)

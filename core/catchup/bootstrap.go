@@ -92,13 +92,15 @@ func (m *Machine) awaitExpected(now member.Time, s *Sight) (d Decision, isFree b
 	}
 	switch {
 	case s.Refused && m.saved.State == Searching:
-		why, d.Report.Refused = Error{Cause: ErrRefused}, true
-	case s.has(func(o Member) bool { return o.Refused }):
+		why, d.Report.Readiness = Error{Cause: ErrRefused}, Refused
+	case s.has(func(o Member) bool { return o.Readiness == Refused }):
 		why = Error{Cause: ErrRefused}
 	case m.saved.State == Syncing && !s.has(m.completes):
 		why = partial(s, why, patient)
 	case why.Cause != nil && patient:
-		d.Report.Expects = m.saved.State != Syncing // otherwise it has found what it was looking for
+		if m.saved.State != Syncing { // otherwise it has found what it was looking for
+			d.Report.Readiness = Expecting
+		}
 	case why.Cause != nil && s.Others == 0:
 		why.Shows, why.Stuck = Everything, true
 	default:
@@ -179,12 +181,12 @@ func (m *Machine) lead(now member.Time, s *Sight, d Decision) (_ Decision, e eve
 	case len(open) == 0:
 		d, e = m.gather(now, s)
 	case now >= b.led && (m.asked < b.led || now >= m.nextAsk()):
-		if s.has(func(o Member) bool { return o.Expects && slices.Contains(open, o.ID) }) { // the others may find data meanwhile
+		if s.has(func(o Member) bool { return o.Readiness == Expecting && slices.Contains(open, o.ID) }) { // the others may find data meanwhile
 			b.led, open = now, s.Seeds()
 		}
 		d.Ask, d.AskSince, d.AskOnly = len(open), b.led, open
 	}
-	d.Report.Expects = true // so that the member with the turn waits
+	d.Report.Readiness = Expecting // so that the member with the turn waits
 	return d, e
 }
 
@@ -219,7 +221,7 @@ func (m *Machine) poll(now member.Time, s *Sight, d *Decision) bool {
 // allowsBootstrap reports whether a member has told its state since a time, and expects nobody. The node waits
 // at most Patience for members that expect somebody.
 func (m *Machine) allowsBootstrap(o Member, since member.Time) bool {
-	return o.Heard >= since && (!o.Expects || m.company.age >= Patience)
+	return o.Heard >= since && (o.Readiness != Expecting || m.company.age >= Patience)
 }
 
 // gather is step 4. It fetches from at least one member, for the metadata. Unless the node has a part of the

@@ -21,13 +21,28 @@ type Mark string
 const (
 	// Unmarked is a node without the key: it is ready, or does not say.
 	Unmarked Mark = ""
-	// MarkSearching is [Report.Expects].
+	// MarkSearching is [Expecting].
 	MarkSearching Mark = "\xffsearching"
-	// MarkRefused is [Report.Refused].
+	// MarkRefused is [Refused].
 	MarkRefused Mark = "\xffrefused"
-	// MarkStarting is any other node that is not ready.
+	// MarkStarting is [Starting].
 	MarkStarting Mark = "\xffstarting"
 )
+
+// marks returns the mark of each [Readiness].
+func marks() [Ready + 1]Mark {
+	return [...]Mark{Starting: MarkStarting, Expecting: MarkSearching, Refused: MarkRefused, Ready: Unmarked}
+}
+
+// readiness returns what a mark says. An unknown mark counts as [Starting].
+func (m Mark) readiness() Readiness {
+	for r, mark := range marks() {
+		if mark == m {
+			return Readiness(r)
+		}
+	}
+	return Starting
+}
 
 // saysEmpty is the last byte under [SavedKey] of a lone node without facts.
 const saysEmpty = 2
@@ -43,33 +58,24 @@ func isBound(f Founding) bool { return f.Node == 1<<64-1 && f.Gaps == 0 }
 
 // Published returns the values of [Key] and [SavedKey] that say what a report says. An empty value stands for no key.
 func (r *Report) Published() (mark Mark, saved []byte) {
-	switch {
-	case r.Ready:
-	case r.Refused:
-		mark = MarkRefused
-	case r.Expects:
-		mark = MarkSearching
-	default:
-		mark = MarkStarting
-	}
 	// Members of 0.6 would all sync from a lone node whose founding is older than theirs.
 	if r.Data != Searching && !r.Lone {
 		saved = Saved{State: r.Data, Lineage: r.Lineage}.appendHead(nil)
 	}
-	return mark, saved
+	return marks()[r.Readiness], saved
 }
 
 // ParsePublished is the reverse of [Report.Published].
 func ParsePublished(mark Mark, saved []byte) Report {
 	s, _ := ParseSaved(saved) // without one it is zero
 	r := Report{
-		Ready: mark == Unmarked, Expects: mark == MarkSearching, Refused: mark == MarkRefused,
-		Lone: len(saved) > headSize && saved[headSize] == saysEmpty, Data: s.State, Lineage: s.Lineage,
+		Readiness: mark.readiness(),
+		Lone:      len(saved) > headSize && saved[headSize] == saysEmpty, Data: s.State, Lineage: s.Lineage,
 	}
-	if r.Ready && s.State == Syncing { // it publishes no mark in the first moment of a second sync
-		r.Ready = false
+	if r.Ready() && s.State == Syncing { // it publishes no mark in the first moment of a second sync
+		r.Readiness = Starting
 	}
-	if r.Ready {
+	if r.Ready() {
 		r.Data = Loaded
 	}
 	if !r.Lone {

@@ -171,7 +171,10 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 	}
 	d.Saved, d.Settled, d.Fetched = m.saved, m.phase == synced, fetched
 	r := &d.Report
-	r.Ready, r.Lone, r.Facts = d.Err == nil, m.isLone(), s.Facts
+	if d.Err == nil {
+		r.Readiness = Ready
+	}
+	r.Lone, r.Facts = m.isLone(), s.Facts
 	r.Data, r.Lineage = m.saved.resolved(false).State, m.saved.Lineage
 	return d
 }
@@ -226,7 +229,8 @@ func (m *Machine) whileSyncing(now member.Time, s *Sight) (Decision, event) {
 	withFacts := slices.IndexFunc(sources, func(o Member) bool { return o.Facts != 0 })
 	m.expectPartOf(s, sources[max(slices.IndexFunc(sources, s.mayLackFactsOf), withFacts, 0)])
 	d, e := m.follow(now, s, withNeighbor(s, sources))
-	d.Err, d.Report.Expects = m.fetcher.reason(now), true
+	d.Err = m.fetcher.reason(now)
+	d.Report.Readiness = Expecting
 	return d, e
 }
 
@@ -274,7 +278,8 @@ func (m *Machine) whileWaiting(now member.Time, s *Sight) (d Decision, e event) 
 	default:
 		return d, lost
 	}
-	d.Err, d.Report.Expects = Error{Cause: ErrLoading, Shows: Everything}, true
+	d.Err = Error{Cause: ErrLoading, Shows: Everything}
+	d.Report.Readiness = Expecting
 	return d, e
 }
 
@@ -314,7 +319,7 @@ func (m *Machine) whileMerging(now member.Time, s *Sight) (Decision, event) {
 func (m *Machine) follow(now member.Time, s *Sight, sources []Member) (d Decision, e event) {
 	f, state := &m.fetcher, s.Fetch
 	source, _ := find(sources, f.source)
-	answeredBeforeData := s.Answer.Data < source.Data || (source.Ready && !s.Answer.Ready)
+	answeredBeforeData := s.Answer.Data < source.Data || (source.Ready() && !s.Answer.Ready())
 	if state.Answered() && answeredBeforeData {
 		state.Stage = Unanswered
 	}

@@ -17,14 +17,14 @@ var (
 	ours, theirs = Lineage{{Time: 2}}, Lineage{{Time: 1}}
 
 	// Members.
-	ready      = Member{Report: Report{Ready: true, Data: Loaded, Lineage: ours, Facts: 7}}
-	empty      = Member{Report: Report{Ready: true, Data: Loaded, Lineage: ours}}
-	foreign    = Member{Report: Report{Ready: true, Data: Loaded, Lineage: theirs, Facts: 8}, Relation: Relation{Weight: Foreign}}
+	ready      = Member{Report: Report{Readiness: Ready, Data: Loaded, Lineage: ours, Facts: 7}}
+	empty      = Member{Report: Report{Readiness: Ready, Data: Loaded, Lineage: ours}}
+	foreign    = Member{Report: Report{Readiness: Ready, Data: Loaded, Lineage: theirs, Facts: 8}, Relation: Relation{Weight: Foreign}}
 	larger     = Member{Report: foreign.Report, Relation: Relation{Weight: Heavy}}
-	lone       = Member{Report: Report{Ready: true, Lone: true, Data: Loaded, Lineage: theirs, Facts: 8}}
+	lone       = Member{Report: Report{Readiness: Ready, Lone: true, Data: Loaded, Lineage: theirs, Facts: 8}}
 	contact    = Member{Report: lone.Report, Relation: Relation{Contact: true, Need: Required}}
 	fresh      = Member{}
-	expecting  = Member{Report: Report{Expects: true}}
+	expecting  = Member{Report: Report{Readiness: Expecting}}
 	restarting = Member{Report: Report{Data: Loaded, Lineage: ours, Facts: 7}}
 	halfSynced = Member{Report: Report{Data: Syncing, Lineage: ours, Facts: 5}}
 	gone       = Member{Heard: -1} // it keeps a place in a list
@@ -178,7 +178,7 @@ func TestWhenANodeBootstraps(t *testing.T) {
 		"members have other facts": {wasLoaded, []scene{{members: with(restarting, restarting, restarting), fetch: complete}}, "0s starting, 300ms loading, 600ms synced"},
 		"members have the same":    {wasLoaded, []scene{{members: with(restarting, restarting, restarting), fetch: complete, facts: 7}}, atOnce},
 		"it lacks the ring key":    {Past{}, []scene{{members: with(fresh), fetch: complete, refused: true}}, "0s refused"},
-		"a member lacks the key":   {Past{}, []scene{{members: with(Member{Report: Report{Refused: true}}), fetch: complete}}, "0s refused"},
+		"a member lacks the key":   {Past{}, []scene{{members: with(Member{Report: Report{Readiness: Refused}}), fetch: complete}}, "0s refused"},
 
 		"no name, and it is new":             {Past{}, nameless, "0s no name+all"},
 		"no name, and it has stored nothing": {Past{Saved: wasLoaded.Saved}, nameless, "0s no name+all"},
@@ -345,7 +345,7 @@ func TestAnnouncedFactsAreAwaitedBesideOtherLoneNodes(t *testing.T) {
 	if d := m.Step(0, new(scene).sight(0, member.NodeID{})); d.Err != nil {
 		t.Fatalf("alone: %v", d.Err)
 	}
-	invited := scene{members: with(Member{Report: Report{Lone: true, Expects: true, Data: Loaded, Lineage: theirs}}), unknown: 1}
+	invited := scene{members: with(Member{Report: Report{Lone: true, Readiness: Expecting, Data: Loaded, Lineage: theirs}}), unknown: 1}
 	for _, waited := range []time.Duration{0, retryMin - 1, retryMin} {
 		now := member.Time(s + waited)
 		sight := invited.sight(now, member.NodeID{})

@@ -6,22 +6,36 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// Report is what a node tells members that ask for its state.
+// Readiness says whether a node is ready, and if it is not, whether other members may bootstrap without it.
+type Readiness uint8
+
+// The values.
+const (
+	// Starting means that the node is unready, but does not ask other members to wait.
+	Starting Readiness = iota
+	// Expecting means that the node waits for seeds, former peers or a source. Other members delay their bootstrap by up to [Patience].
+	Expecting
+	// Refused means that the node knows of a cluster whose ring key it lacks. Other members do not bootstrap.
+	Refused
+	// Ready means that the node has its cluster's data.
+	Ready
+)
+
+// Report is the startup state of a node. Holding keys does not prove that a node has synced, so members rely on its
+// report to choose a source, and to decide whether they may bootstrap. A node that reports [Ready] also reports [Loaded].
 type Report struct {
-	// Ready is set if it has its cluster's data.
-	Ready bool
+	Readiness Readiness
 	// Lone is set if it has data that belongs to no cluster but itself.
 	Lone bool
-	// Expects is set while it waits for seeds, former peers or a source. Others do not bootstrap beside it.
-	Expects bool
-	// Refused is set if it knows of a cluster whose ring key it lacks.
-	Refused bool
 	// Data and Lineage are those of [Saved]. Data is never [Unsure].
 	Data    State
 	Lineage Lineage
 	// Facts is the hash of the writes of shared facts that it knows; 0 if there are none.
 	Facts uint64
 }
+
+// Ready reports whether the node has its cluster's data.
+func (r *Report) Ready() bool { return r.Readiness == Ready }
 
 // Member is another live member whose state is known.
 type Member struct {

@@ -9,7 +9,7 @@ import (
 func (m *Machine) IsSource(o Member) bool {
 	switch m.phase {
 	case searching, syncing:
-		return o.Ready && m.completes(o) && (!o.Stranger || m.company.age >= settle)
+		return o.Ready() && m.completes(o) && (!o.Stranger || m.company.age >= settle)
 	case alone, joining:
 		return o.Need != NoNeed || m.brings(o)
 	}
@@ -28,7 +28,7 @@ func (m *Machine) IsApart(r *Report) bool { return m.Lacks(r) && !r.Lineage.over
 // is. It is no source until the former peers have had time to answer, since they may have writes that both lack.
 func (m *Machine) IsStranger(r *Report) bool {
 	isReturning := m.phase < alone && m.hadPeers && m.saved.State == Loaded && m.saved.Lineage.Known()
-	return isReturning && r.Ready && r.Lineage.Known() && !r.Lineage.continues(m.saved.Lineage)
+	return isReturning && r.Ready() && r.Lineage.Known() && !r.Lineage.continues(m.saved.Lineage)
 }
 
 // Wants reports whether the node must fetch from a member that has just answered its join, since no cluster may have its
@@ -38,7 +38,7 @@ func (m *Machine) Wants(contact *Report) bool {
 	case contact.Facts == 0:
 		return false
 	case m.phase < alone:
-		startsToo := !contact.Ready && contact.Data != Syncing
+		startsToo := !contact.Ready() && contact.Data != Syncing
 		return (m.saved.State == Loaded && startsToo) || m.IsStranger(contact)
 	}
 	return contact.Lone || contact.Data == Searching
@@ -52,7 +52,7 @@ func (m *Machine) completes(o Member) bool {
 	case m.saved.State != Syncing || !m.saved.Lineage.Known():
 		return true
 	case !o.Lineage.Known():
-		return o.Ready
+		return o.Ready()
 	}
 	return o.Lineage.continues(m.saved.Lineage)
 }
@@ -64,7 +64,7 @@ func (m *Machine) brings(o Member) bool {
 		return false
 	case o.Contact:
 		return true
-	case o.Ready:
+	case o.Ready():
 		return !o.Lone || o.Facts != 0
 	}
 	isReturning := m.phase == alone && o.Lineage.overlaps(m.saved.Lineage)
@@ -88,8 +88,8 @@ func (m *Machine) Weigh(theirs, own int, onlyTheirs bool) Weight {
 // it has a stream. One that is not ready counts only if none is.
 func (m *Machine) sources(s *Sight) []Member {
 	sources := s.filter(m.IsSource)
-	if slices.ContainsFunc(sources, func(o Member) bool { return o.Ready }) {
-		sources = slices.DeleteFunc(sources, func(o Member) bool { return !o.Ready })
+	if slices.ContainsFunc(sources, func(o Member) bool { return o.Ready() }) {
+		sources = slices.DeleteFunc(sources, func(o Member) bool { return !o.Ready() })
 	}
 	slices.SortStableFunc(sources, func(a, b Member) int {
 		return cmp.Or(trueFirst(a.Near, b.Near), trueFirst(a.Contact, b.Contact))

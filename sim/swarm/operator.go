@@ -46,7 +46,11 @@ func (d *discovery) operate() {
 		waiting := catchup.New(0, d.c.ID(slot), catchup.Past{Saved: s.Saved})
 		hasData := func(other int) bool {
 			saved := d.c.Machine(other).Loading().Saved
-			return waiting.IsSource(catchup.Member{Report: catchup.Report{Ready: saved.Lineage.Known(), Data: saved.State, Lineage: saved.Lineage}})
+			report := catchup.Report{Data: saved.State, Lineage: saved.Lineage}
+			if saved.Lineage.Known() {
+				report.Readiness = catchup.Ready
+			}
+			return waiting.IsSource(catchup.Member{Report: report})
 		}
 		isLast := len(left) == 1 // its seeds are gone for good
 		isLost := s.Saved.State == catchup.Syncing && d.oracle.HasCluster() && !slices.ContainsFunc(left, hasData)

@@ -19,7 +19,7 @@ func (l *Loader) awaitDisk(now member.Time, d *catchup.Decision) {
 		l.saving.Start(now, saveMax)
 	}
 	if l.saving.Running(now) {
-		d.AwaitsDisk, d.Settled, d.Report = true, false, catchup.Report{Expects: true}
+		d.AwaitsDisk, d.Settled, d.Report = true, false, catchup.Report{Readiness: catchup.Expecting}
 		l.nextLook.Hasten(l.saving.End())
 	}
 }

@@ -30,7 +30,7 @@ func (l *Loader) OnRequest(now member.Time, from effect.Peer) {
 // MayMislead reports whether a node could take the answer to its digest for that of a ready member. Its release is not known.
 func (l *Loader) MayMislead(from effect.Peer) bool {
 	_, known := l.swim.EpochOf(from.ID)
-	return !known && from.Lane == effect.Stream && !l.report.Ready
+	return !known && from.Lane == effect.Stream && !l.report.Ready()
 }
 
 // updatePublished keeps the published state true.
@@ -41,7 +41,7 @@ func (l *Loader) updatePublished(now member.Time) {
 	case !l.hasLegacy:
 		l.set(now, catchup.SavedKey, nil)
 		l.set(now, catchup.Key, nil)
-	case hasMark || hasSaved || !l.report.Ready:
+	case hasMark || hasSaved || !l.report.Ready():
 		l.publish(now)
 	}
 }
@@ -75,7 +75,7 @@ func (l *Loader) addLegacy(now member.Time, s *catchup.Sight) {
 	first, sizes := len(s.Members), make(map[catchup.Lineage]int)
 	for id := range l.swim.Others() {
 		r := l.published(id)
-		if r.Ready && !r.Lone {
+		if r.Ready() && !r.Lone {
 			s.Unnamed = catchup.Lineage{s.Unnamed.Union(r.Lineage)[0]}
 			sizes[r.Lineage]++
 		}
@@ -85,7 +85,7 @@ func (l *Loader) addLegacy(now member.Time, s *catchup.Sight) {
 		if id == l.fetching {
 			s.Answer = r
 		}
-		isUnproven := r.Ready && !r.Lineage.Known() && !s.Fetch.Arriving
+		isUnproven := r.Ready() && !r.Lineage.Known() && !s.Fetch.Arriving
 		if isUnproven {
 			r.Facts = 0
 		}

@@ -113,7 +113,7 @@ const (
 func New(cfg Config) *Loader {
 	return &Loader{
 		node: cfg.Node, id: cfg.ID, swim: cfg.Swim, metadata: cfg.Metadata, facts: cfg.Facts, ledger: cfg.Ledger, search: cfg.Search, out: cfg.Out,
-		report: catchup.Report{Ready: true, Data: catchup.Loaded}, cursor: int(cfg.ID[0])<<8 | int(cfg.ID[1]),
+		report: catchup.Report{Readiness: catchup.Ready, Data: catchup.Loaded}, cursor: int(cfg.ID[0])<<8 | int(cfg.ID[1]),
 	}
 }
 

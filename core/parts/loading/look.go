@@ -20,7 +20,7 @@ func (l *Loader) look(now member.Time) {
 	l.awaitDisk(now, &d)
 	l.status, l.source, l.silent = d.Status, d.Source, nil
 	l.known = l.swim.Len()
-	mayBootstrap := d.Report.Expects || errors.Is(d.Err, catchup.ErrStarting) // seeds that it has given up get a last chance
+	mayBootstrap := d.Report.Readiness == catchup.Expecting || errors.Is(d.Err, catchup.ErrStarting) // seeds that it has given up get a last chance
 	if mayBootstrap && d.Saved.State == catchup.Searching && l.swim.Live() > 1 {
 		l.silent = l.search.Silent()
 	}

@@ -89,7 +89,20 @@ func (p *peer) isReady() bool { return p.state != nil && p.state.Ready }
 
 func reportOf(s *wire.SyncState) catchup.Report {
 	return catchup.Report{
-		Ready: s.Ready, Lone: s.Lone, Expects: s.Expects, Refused: s.Refused, Data: catchup.State(s.Data),
+		Readiness: readinessOf(s), Lone: s.Lone, Data: catchup.State(s.Data),
 		Lineage: catchup.Lineage{}.Union(s.Lineage), Facts: s.Facts,
 	}
+}
+
+// readinessOf reads three flags of a message, of which every release sets at most one.
+func readinessOf(s *wire.SyncState) catchup.Readiness {
+	switch {
+	case s.Ready:
+		return catchup.Ready
+	case s.Refused:
+		return catchup.Refused
+	case s.Expects:
+		return catchup.Expecting
+	}
+	return catchup.Starting
 }

@@ -16,7 +16,8 @@ func (l *Loader) addWithSize(kind wire.SyncKind, size int) {
 	r := &l.report
 	epoch, _ := l.swim.EpochOf(l.id)
 	l.message = wire.SyncState{
-		Kind: kind, Epoch: epoch, Seq: l.seq, Ready: r.Ready, Lone: r.Lone, Expects: r.Expects, Refused: r.Refused,
+		Kind: kind, Epoch: epoch, Seq: l.seq, Lone: r.Lone,
+		Ready: r.Ready(), Expects: r.Readiness == catchup.Expecting, Refused: r.Readiness == catchup.Refused,
 		Data: uint8(r.Data), Size: size, Facts: l.factsHash(), Lineage: r.Lineage,
 	}
 	l.out.Add(&l.message)
@@ -47,7 +48,7 @@ func (l *Loader) OnJoining(isExplicit bool) { l.explicitJoin = isExplicit }
 
 // AddToJoin tells a contact if this node is ready and has facts. The state itself has to wait until the contact's release is known.
 func (l *Loader) AddToJoin() {
-	if root := l.factsHash(); root != 0 && l.machine != nil && l.report.Ready {
+	if root := l.factsHash(); root != 0 && l.machine != nil && l.report.Ready() {
 		l.out.Add(&wire.Context{Root: root})
 	}
 }
@@ -72,7 +73,7 @@ func (l *Loader) AddToJoinAnswer(now member.Time, to member.NodeID, serves bool)
 	if !l.tells(to) {
 		return
 	}
-	if source := l.peers.byID[l.source]; source != nil && source.state != nil && !l.report.Ready {
+	if source := l.peers.byID[l.source]; source != nil && source.state != nil && !l.report.Ready() {
 		l.addForwarded(source)
 	}
 	if !serves {
@@ -82,7 +83,7 @@ func (l *Loader) AddToJoinAnswer(now member.Time, to member.NodeID, serves bool)
 	l.addWithSize(wire.SyncContact, l.sizeBeforeJoin(to))
 	if !l.status.Settled {
 		p := l.peers.add(now, to)
-		p.Joiner, p.follows = true, !l.report.Ready
+		p.Joiner, p.follows = true, !l.report.Ready()
 		p.question.Start(now, questionWait)
 		p.stream.Start(now, streamKept)
 	}
@@ -138,14 +139,14 @@ func (l *Loader) OnState(now member.Time, from effect.Peer, s *wire.SyncState) {
 // willWaitFor reports whether this node is about to sync from a new contact, which must not take it for a source meanwhile.
 func (l *Loader) willWaitFor(contact *wire.SyncState) bool {
 	hasOwnFacts := catchup.State(contact.Data) == catchup.Searching && contact.Facts != 0 && contact.Facts != l.factsHash()
-	return l.report.Lone && l.report.Ready && hasOwnFacts
+	return l.report.Lone && l.report.Ready() && hasOwnFacts
 }
 
 // needOf returns whether this node must fetch from a contact. An application that joins a member of its own cluster gets
 // that member's facts, too. Of many such contacts the first is enough, since on a busy cluster they all differ. A full store
 // would wait in vain.
 func (l *Loader) needOf(contact *catchup.Report) catchup.Need {
-	isRefresh := l.explicitJoin && l.status.Settled && contact.Ready && contact.Facts != 0 && !l.facts.HasRefused()
+	isRefresh := l.explicitJoin && l.status.Settled && contact.Ready() && contact.Facts != 0 && !l.facts.HasRefused()
 	switch {
 	case l.machine.Wants(contact):
 		return catchup.Required
@@ -174,7 +175,7 @@ func (l *Loader) keep(now member.Time, from effect.Peer, s *wire.SyncState) {
 	p.Contact = p.Contact || isContact
 	p.Need = max(p.Need, need)
 	p.Stranger = p.Stranger || l.machine.IsStranger(&r)
-	waitsToo := isContact && !r.Ready
+	waitsToo := isContact && !r.Ready()
 	p.follows = p.follows || waitsToo || s.Kind == wire.SyncQuestion
 	if from.Lane == effect.Stream {
 		p.stream.Start(now, streamKept)
@@ -206,8 +207,8 @@ func (l *Loader) setReport(now member.Time, r catchup.Report) {
 	}
 	l.report = r
 	l.seq++
-	beginsSync := r.Expects && !l.source.IsZero() // they hear of its end
-	if r.Ready == was.Ready && r.Refused == was.Refused && (r.Expects == was.Expects || beginsSync) {
+	beginsSync := was.Readiness == catchup.Starting && r.Readiness == catchup.Expecting && !l.source.IsZero() // they hear of its end
+	if r.Readiness == was.Readiness || beginsSync {
 		return
 	}
 	for _, p := range l.peers.all {
