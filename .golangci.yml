@@ -56,6 +56,7 @@ linters:
             github.com/hearsay-gossip/hearsay/core/census$, github.com/hearsay-gossip/hearsay/core/draw$, github.com/hearsay-gossip/hearsay/core/effect$,
             github.com/hearsay-gossip/hearsay/core/congestion$, github.com/hearsay-gossip/hearsay/core/internal/flow$,
             github.com/hearsay-gossip/hearsay/core/sketch$, github.com/hearsay-gossip/hearsay/core/sorted$,
+            github.com/hearsay-gossip/hearsay/core/broadcast/internal,
             github.com/hearsay-gossip/hearsay/internal/glob$, github.com/hearsay-gossip/hearsay/internal/index$,
             github.com/hearsay-gossip/hearsay/member,
             github.com/hearsay-gossip/hearsay/wire]

@@ -69,5 +69,5 @@ func (ts *turns) chunksWait(now member.Time, window int) bool {
 	}
 	oldest := spreading[0]
 	fills := window < smallWindow && len(spreading)*oldest.bytes > window
-	return ts.links.pace.last > oldest.published && (fills || now.Sub(oldest.published) >= spreadMax)
+	return ts.links.pace.Last() > oldest.published && (fills || now.Sub(oldest.published) >= spreadMax)
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -80,7 +81,7 @@ func TestASilentHubIsPassedOver(t *testing.T) {
 	w := newWorld(t, n, 1, func(c *Config) { c.Hub, c.Timing.BatchWindow = true, 100*ms })
 	hub := 0
 	for i := range n {
-		if scramble(position(idOf(i))) > scramble(position(idOf(hub))) {
+		if topology.Hub(idOf(i), w.nodes[i].view.live) == nil {
 			hub = i
 		}
 	}

@@ -4,39 +4,16 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/reassembly"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// chunks is a content that comes in chunks. Each chunk is copied to its place in the content, and
-// does not change any more.
-type chunks struct {
-	content []byte
-	got     []bool // whether each chunk has come
-	left    int    // number of missing chunks
-}
-
-// newChunks returns a content of which no chunk has come. The caller has checked the size.
-func newChunks(size int) chunks {
-	n := wire.Chunks(size)
-	return chunks{content: make([]byte, size), got: make([]bool, n), left: n}
-}
-
-// put adds a chunk. It returns false if that had come before.
-func (c *chunks) put(i int, body []byte) bool {
-	if c.got[i] {
-		return false
-	}
-	c.got[i] = true
-	c.left--
-	copy(c.content[i*wire.ChunkSize:], body)
-	return true
-}
-
 // parts holds the chunks of a broadcast that is not complete yet. The other fields are used by type
 // repairs, which asks for the missing chunks.
 type parts struct {
-	chunks
+	reassembly.Buffer
 	transit   []byte      // in place of the chunks; see inTransit
 	source    *link       // the peer that sent the last chunk
 	due       member.Time // when to ask for the missing chunks
@@ -90,8 +67,8 @@ func (b *broadcast) chunk(i int) []byte {
 		return nil
 	case b.parts != nil && b.parts.transit != nil:
 		return b.parts.transit
-	case content == nil && b.parts != nil && b.parts.got[i]:
-		content = b.parts.content
+	case content == nil && b.parts != nil && b.parts.Has(i):
+		content = b.parts.Content()
 	case content == nil:
 		return nil
 	}
@@ -103,15 +80,15 @@ func (b *broadcast) chunk(i int) []byte {
 // of take.
 func (in *intake) takeChunk(now member.Time, o *origin, b *broadcast, r *wire.Relay, from *link) (*broadcast, bool, bool) {
 	if b == nil {
-		o.raiseTop(r.Seq)
-		in.repairs.expect(now, o, o.top)
+		o.RaiseTop(r.Seq)
+		in.repairs.expect(now, o, o.Top())
 		crowded := in.crowded()
 		in.repairs.setRoom(o, !crowded)
 		if in.swamped() {
-			in.window.owed.overloaded = now
+			in.window.owed.OnOverload(now)
 		}
 		if crowded {
-			in.drops[dropWindow]++
+			in.drops[drop.Window]++
 			return inTransit(now, o, r), true, !in.cfg.Batched && !r.Repair
 		}
 		b = in.keep(now, o, r.Seq, 0)
@@ -119,16 +96,16 @@ func (in *intake) takeChunk(now member.Time, o *origin, b *broadcast, r *wire.Re
 			return nil, false, true
 		}
 		b.size, b.chunked, b.hops, b.born = r.Size, true, r.Hops, now.Add(-r.Age)
-		b.parts = &parts{chunks: newChunks(r.Size), due: member.Never}
+		b.parts = &parts{Buffer: reassembly.New(r.Size), due: member.Never}
 		in.partials = append(in.partials, b)
 	}
 	p := b.parts
-	if !p.put(r.Chunk, r.Body) {
+	if !p.Put(r.Chunk, r.Body) {
 		return b, false, true
 	}
 	b.repaired = b.repaired || r.Repair
 	in.repairs.gotChunk(now, b, from, r)
-	if p.left == 0 {
+	if p.Complete() {
 		in.complete(now, b)
 	}
 	return b, true, true
@@ -170,7 +147,7 @@ func (in *intake) unfinished() (bytes int) {
 
 // complete accepts a broadcast of which all chunks have come.
 func (in *intake) complete(now member.Time, b *broadcast) {
-	b.content = b.parts.content
+	b.content = b.parts.Content()
 	in.partials = without(in.partials, b)
 	for _, other := range in.partials {
 		other.parts.overtaken = other.parts.overtaken || other.born < b.born

@@ -3,6 +3,10 @@ package broadcast
 import (
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/rollback"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -13,17 +17,23 @@ type common struct {
 	cfg      Config
 	now      member.Time // as of the last call
 	stats    Stats
-	drops    [dropEnd]uint64
+	drops    drop.Counts
 	topics   topics
-	zones    zones  // see zoning
-	seq      uint64 // of the last own broadcast
-	rollback rollback
+	shape    topology.Layout[*link] // see layout
+	seq      uint64                 // of the last own broadcast
+	rollback rollback.Detector
 
 	stranger member.NodeID // origin of a message that was refused because the origin's record is missing; see [Machine.Stranger]
 
 	// Scratch.
 	topic  []byte
 	picked []effect.Contact
+}
+
+// layout returns the tree and the zones as they are now.
+func (s *common) layout() *topology.Layout[*link] {
+	s.shape.Refresh(s.now, s.cfg.Members)
+	return &s.shape
 }
 
 // epochOf returns the present epoch of a member or of this node, and whether it is known.
@@ -35,7 +45,9 @@ func (s *common) epochOf(id member.NodeID) (member.Epoch, bool) {
 }
 
 // isOwn reports whether this node has made a broadcast in its present epoch.
-func (s *common) isOwn(b *broadcast) bool { return b.origin.life() == life{s.cfg.Epoch, s.cfg.ID} }
+func (s *common) isOwn(b *broadcast) bool {
+	return b.origin.life() == dedup.Life{Epoch: s.cfg.Epoch, ID: s.cfg.ID}
+}
 
 // livePeer returns the live member with an ID; nil if there is none.
 func (s *common) livePeer(id member.NodeID) *effect.Contact {
@@ -53,7 +65,7 @@ func (s *common) randomPeers(k int) int {
 	live := s.cfg.Members.Live()
 	s.picked = s.picked[:0]
 	for tries := 0; tries < 8*k && len(s.picked) < k && len(live) > 0; tries++ {
-		p := live[s.randomPeer()]
+		p := live[s.layout().RandomPeer(s.cfg.Rand, heardFanout)]
 		if p.ID == s.cfg.ID || len(s.picked) > 0 && s.picked[0].ID == p.ID {
 			continue
 		}

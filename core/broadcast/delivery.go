@@ -1,6 +1,8 @@
 package broadcast
 
 import (
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -12,14 +14,14 @@ func (in *intake) accept(now member.Time, b *broadcast) {
 	o := b.origin
 	var c wire.Content
 	if c.Decode(b.content) != nil { // the chunks make no valid content
-		in.drops[dropContent]++
-		o.mark(b.seq)
+		in.drops[drop.Content]++
+		o.Mark(b.seq)
 		b.delivered = true
 		in.advance(now, o)
 		return
 	}
 	b.ordered = c.Ordered
-	o.mark(b.seq)
+	o.Mark(b.seq)
 	o.late = now.Sub(b.born) > newsMin/2
 	o.tellLate(now)
 	in.digests.announce(now, o)
@@ -30,17 +32,17 @@ func (in *intake) accept(now member.Time, b *broadcast) {
 	case o.overtaken:
 		b.delivered = true
 		in.miss(o.life(), 1)
-	case o.base+1 == b.seq:
+	case o.Base()+1 == b.seq:
 		in.deliverContent(now, b, &c)
-	case o.base == 0 && in.cfg.Take != nil: // the earlier writes are most likely older than this node; their versions tell
+	case o.Base() == 0 && in.cfg.Take != nil: // the earlier writes are most likely older than this node; their versions tell
 		in.deliverContent(now, b, &c)
 	default:
 		o.held++
 		in.stats.Held++
 	}
 	in.advance(now, o)
-	if !o.complete() {
-		in.repairs.expect(now, o, o.top)
+	if !o.Complete() {
+		in.repairs.expect(now, o, o.Top())
 	}
 }
 
@@ -83,11 +85,11 @@ func (in *intake) deliverContent(now member.Time, b *broadcast, c *wire.Content)
 
 // advance raises the base past broadcasts that have come and follow it without a gap.
 func (in *intake) advance(now member.Time, o *origin) {
-	for len(o.above) > 0 && o.has(o.base+1) {
-		o.step()
-		in.release(now, o, o.base)
+	for o.BitmapBytes() > 0 && o.Has(o.Base()+1) {
+		o.Step()
+		in.release(now, o, o.Base())
 	}
-	if o.complete() {
+	if o.Complete() {
 		in.repairs.end(o)
 	}
 }
@@ -108,7 +110,7 @@ func (in *intake) release(now member.Time, o *origin, seq uint64) {
 // the earlier ones.
 func (in *intake) deliverHeld(now member.Time, o *origin) {
 	if o.held > 0 {
-		in.giveUp(now, o, o.top)
+		in.giveUp(now, o, o.Top())
 	}
 }
 
@@ -120,24 +122,24 @@ func (in *intake) giveUp(now member.Time, o *origin, to uint64) {
 			in.evict(now, b)
 		}
 	}
-	if to > o.base {
+	if to > o.Base() {
 		o.cameAt = now
 	}
 	missed := uint64(0)
-	for o.base < to && len(o.above) > 0 {
-		heard := o.has(o.base + 1)
-		o.step()
+	for o.Base() < to && o.BitmapBytes() > 0 {
+		heard := o.Has(o.Base() + 1)
+		o.Step()
 		if heard {
-			in.release(now, o, o.base)
-		} else if o.base > o.excused {
+			in.release(now, o, o.Base())
+		} else if o.Base() > o.excused {
 			missed++
 		}
 	}
-	if o.base < to { // no broadcast above the base has come
-		missed += to - min(max(o.base, o.excused), to)
-		o.startAt(to)
+	if o.Base() < to { // no broadcast above the base has come
+		missed += to - min(max(o.Base(), o.excused), to)
+		o.StartAt(to)
 	}
-	o.raiseTop(o.base)
+	o.RaiseTop(o.Base())
 	o.raiseFloor(to)
 	if missed > 0 {
 		in.miss(o.life(), missed)
@@ -152,15 +154,15 @@ func (in *intake) giveUp(now member.Time, o *origin, to uint64) {
 const lossNews = 10 * exchangeEvery
 
 // miss reports how many broadcasts will never be delivered.
-func (in *intake) miss(l life, missed uint64) {
+func (in *intake) miss(l dedup.Life, missed uint64) {
 	in.stats.Missed += missed
-	in.cfg.Out.Report(effect.Event{Kind: effect.MessageMissed, ID: l.id, Epoch: l.epoch, Count: int(min(missed, 1<<31-1))})
+	in.cfg.Out.Report(effect.Event{Kind: effect.MessageMissed, ID: l.ID, Epoch: l.Epoch, Count: int(min(missed, 1<<31-1))})
 }
 
 // excuse takes note that broadcasts up to a number were published before this node joined, and do
 // not count as missed. It does so only while this node is new, and has none of the origin.
 func (in *intake) excuse(now member.Time, o *origin, upTo uint64) {
-	if o.base == 0 && len(o.above) == 0 && in.digests.isNew(now) {
+	if o.Base() == 0 && o.BitmapBytes() == 0 && in.digests.isNew(now) {
 		o.excused = max(o.excused, upTo)
 	}
 }

@@ -1,11 +1,13 @@
 package broadcast
 
 import (
-	"math/rand/v2"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/absence"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
-	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -36,7 +38,7 @@ type digests struct {
 	intake  *intake
 	heard   *heard
 	repairs *repairs
-	away    *absences
+	away    *absence.Tracker
 
 	news     []*origin    // origins for the next digest
 	due      member.Time  // when to send that
@@ -54,7 +56,7 @@ type digests struct {
 	// partial has the epoch of each member in Config.Heard, if an earlier release has written that;
 	// see mayHaveHeard.
 	partial    map[member.NodeID]member.Epoch
-	unreported map[life]uint64 // see reportGaps
+	unreported map[dedup.Life]uint64 // see reportGaps
 }
 
 // announce adds an origin to the next digest, since one of its broadcasts has come, or other
@@ -99,17 +101,18 @@ func (dg *digests) Arrived(now member.Time, id member.NodeID, epoch member.Epoch
 	dg.heard.onEpoch(now, id, epoch)
 	dg.reportGaps()
 	// A member that joins may have been behind a partition all along, or may be back from a leave.
-	if lost := dg.away.returned(now, id); !lost && joined && dg.heard.any() {
-		dg.away.mayMeet(now, id, ever)
+	live := dg.cfg.Members.Count()
+	if lost := dg.away.Returned(now, id, live); !lost && joined && dg.heard.any() {
+		dg.away.MayMeet(now, id, absence.Ever, live)
 	}
 }
 
 // tick sends the digests that are due: those for members that have arrived, and one of the origins
 // with new broadcasts.
 func (dg *digests) tick(now member.Time) {
-	for m, due := dg.away.next(now); due; m, due = dg.away.next(now) {
-		if p := dg.livePeer(m.id); p != nil {
-			dg.tellAll(now, dg.links.linkTo(*p), m.since, true)
+	for m, due := dg.away.Next(now); due; m, due = dg.away.Next(now) {
+		if p := dg.livePeer(m.ID); p != nil {
+			dg.tellAll(now, dg.links.linkTo(*p), m.Since, true)
 		}
 	}
 	if now < dg.due {
@@ -120,10 +123,10 @@ func (dg *digests) tick(now member.Time) {
 		return
 	}
 	dg.due = member.Never
-	d, n := dg.links.msg.digest.begin(), 0
-	for n < len(dg.news) && d.size() < dg.cfg.PayloadMax/2 {
+	d, n := dg.links.msg.digest.Begin(), 0
+	for n < len(dg.news) && d.Size() < dg.cfg.PayloadMax/2 {
 		dg.news[n].announced = false
-		d.add(dg.news[n])
+		dg.news[n].addTo(d)
 		n++
 	}
 	dg.news = append(dg.news[:0], dg.news[n:]...)
@@ -133,10 +136,10 @@ func (dg *digests) tick(now member.Time) {
 	trip := dg.cfg.Congestion.Overall().Mean
 	for i := dg.randomPeers(heardFanout) - 1; i >= 0; i-- {
 		trip = min(trip, dg.cfg.Congestion.Shortest(dg.picked[i].ID))
-		dg.links.tell(dg.links.linkTo(dg.picked[i]), d.message(wire.Heard{}))
+		dg.links.tell(dg.links.linkTo(dg.picked[i]), d.Message(wire.Heard{}))
 		dg.stats.HeardSent++
 	}
-	if dg.cfg.Members.Count() <= starMax && !dg.pulled.Running(now) { // among more members, few would see the pulls
+	if dg.cfg.Members.Count() <= topology.StarMax && !dg.pulled.Running(now) { // among more members, few would see the pulls
 		dg.rest.Start(now, min(restTrips*trip, exchangeEvery))
 	}
 }
@@ -153,28 +156,28 @@ func (dg *digests) onPull(now member.Time) {
 // AddBaseline adds a digest of the broadcasts that this node has heard to the open packet. It is
 // for a joining node, which then does not ask for these broadcasts.
 func (dg *digests) AddBaseline() {
-	d := dg.links.msg.digest.begin()
+	d := dg.links.msg.digest.Begin()
 	for _, o := range dg.heard.origins {
-		if o.base > 0 || len(o.above) > 0 {
-			d.add(o)
+		if o.Base() > 0 || o.BitmapBytes() > 0 {
+			o.addTo(d)
 		}
 	}
-	for i := range dg.heard.ended {
-		dg.addEnding(d, &dg.heard.ended[i])
+	for i := range dg.heard.ended.Len() {
+		dg.addEnding(d, dg.heard.ended.At(i))
 	}
-	if d.size() > 0 {
-		dg.cfg.Out.Add(d.message(wire.Heard{Baseline: true}))
+	if d.Size() > 0 {
+		dg.cfg.Out.Add(d.Message(wire.Heard{Baseline: true}))
 	}
 }
 
 // addEnding adds an epoch that has ended to a digest. Of its own epochs this node says that it keeps
 // nothing only when others cannot keep their broadcasts any more.
-func (dg *digests) addEnding(d *digestBuilder, e *ending) {
-	entry := wire.HeardEntry{Origin: e.id, Epoch: e.epoch, Floor: e.last, Base: e.last}
-	if e.id == dg.cfg.ID && dg.now.Sub(e.cameAt) < dg.cfg.Timing.Window {
+func (dg *digests) addEnding(d *dedup.Digest, e dedup.Ending) {
+	entry := wire.HeardEntry{Origin: e.ID, Epoch: e.Epoch, Floor: e.Last, Base: e.Last}
+	if e.ID == dg.cfg.ID && dg.now.Sub(e.CameAt) < dg.cfg.Timing.Window {
 		entry.Floor = 0
 	}
-	d.addEntry(&entry)
+	d.AddEntry(&entry)
 }
 
 // AppendHeard appends a digest to b. The digest lists the broadcasts that this node has heard, for
@@ -182,13 +185,13 @@ func (dg *digests) addEnding(d *digestBuilder, e *ending) {
 // ask, the peer also sends its own digest. AppendHeard is for drivers without pings, which send a
 // digest now and then.
 func (dg *digests) AppendHeard(b []byte, ask bool) []byte {
-	d := dg.links.msg.digest.begin()
+	d := dg.links.msg.digest.Begin()
 	for _, o := range dg.heard.origins {
 		if o.recent(dg.now) {
-			d.add(o)
+			o.addTo(d)
 		}
 	}
-	return wire.Append(b, d.message(wire.Heard{Ask: ask}))
+	return wire.Append(b, d.Message(wire.Heard{Ask: ask}))
 }
 
 // SetJoining says whether a contact is sending this node what it knows of the cluster. A baseline
@@ -200,8 +203,8 @@ func (dg *digests) SetJoining(joining bool) { dg.joining = joining }
 // other members have and it lacks.
 func (dg *digests) Joined(now member.Time, contact member.NodeID) {
 	if dg.recalled && !dg.informed {
-		dg.away.wasAwaySince(now, now)
-		dg.away.meet(now, contact, ever) // it may not know the last broadcasts of this node
+		dg.away.WasAwaySince(now, now)
+		dg.away.Meet(now, contact, absence.Ever) // it may not know the last broadcasts of this node
 		dg.heard.retireStrangers(now)
 	}
 	dg.informed = true
@@ -213,7 +216,7 @@ func (dg *digests) Root() (uint64, bool) {
 	root, any := uint64(0), false
 	for _, o := range dg.heard.origins {
 		if o.recent(dg.now) {
-			root ^= wire.HashHeard(o.id, o.epoch, o.base, o.first, o.above)
+			root ^= o.Hash(o.life())
 			any = true
 		}
 	}
@@ -231,7 +234,7 @@ func (dg *digests) onRoot(now member.Time, l *link, r *wire.HeardRoot) {
 	if !dg.differed || since < exchangeEvery {
 		return
 	}
-	if !again && dg.isFar(l.peer.ID) {
+	if !again && dg.layout().IsFar(l.peer.ID) {
 		return // a broadcast that is on its way makes the roots differ once
 	}
 	rest := min(dg.cfg.Congestion.Rest(now), dg.cfg.Timing.Window/8)
@@ -239,31 +242,31 @@ func (dg *digests) onRoot(now member.Time, l *link, r *wire.HeardRoot) {
 		return // broadcasts are still on their way
 	}
 	dg.lastExchange = now
-	dg.tellAll(now, l, dg.away.absentSince(now, l.peer.ID), true)
+	dg.tellAll(now, l, dg.away.AbsentSince(now, l.peer.ID), true)
 }
 
 // tellAll sends a peer a digest of all recent origins, and the last numbers of all other origins
 // and ended epochs of which this node has learnt something after a time.
 func (dg *digests) tellAll(now member.Time, l *link, since member.Time, ask bool) {
-	d := dg.links.msg.digest.begin()
+	d := dg.links.msg.digest.Begin()
 	send := func(ask bool) {
-		dg.links.tell(l, d.message(wire.Heard{Ask: ask}))
+		dg.links.tell(l, d.Message(wire.Heard{Ask: ask}))
 		dg.stats.HeardSent++
 	}
 	makeRoom := func() {
-		if d.size() > dg.cfg.PayloadMax*3/4 {
+		if d.Size() > dg.cfg.PayloadMax*3/4 {
 			send(false)
-			d.begin()
+			d.Begin()
 		}
 	}
 	for _, o := range dg.heard.origins {
-		if o.recent(now) || o.top > 0 && o.cameAt > since {
+		if o.recent(now) || o.Top() > 0 && o.cameAt > since {
 			makeRoom()
-			d.add(o)
+			o.addTo(d)
 		}
 	}
-	for i := 0; since != member.Never && i < len(dg.heard.ended); i++ {
-		if e := &dg.heard.ended[i]; e.cameAt > since {
+	for i := 0; since != member.Never && i < dg.heard.ended.Len(); i++ {
+		if e := dg.heard.ended.At(i); e.CameAt > since {
 			makeRoom()
 			dg.addEnding(d, e)
 		}
@@ -275,12 +278,12 @@ func (dg *digests) tellAll(now member.Time, l *link, since member.Time, ask bool
 // a digest if the peer has asked for one.
 func (dg *digests) onHeard(now member.Time, l *link, h *wire.Heard) {
 	if h.Baseline && !dg.joining {
-		dg.drops[dropBaseline]++
+		dg.drops[drop.Baseline]++
 		return
 	}
 	awaitsBaseline := dg.awaitsBaseline(now)
 	for e := (wire.HeardEntry{}); h.Next(&e); {
-		if o := dg.heard.index[e.Origin]; o != nil && o.epoch == e.Epoch && e.Base < o.base {
+		if o := dg.heard.index[e.Origin]; o != nil && o.epoch == e.Epoch && e.Base < o.Base() {
 			dg.intake.window.onAwaited(now, l, dg.intake.window.find(o, e.Base+1))
 		}
 		if e.Origin == dg.cfg.ID {
@@ -301,21 +304,21 @@ func (dg *digests) onHeard(now member.Time, l *link, h *wire.Heard) {
 	if h.Ask {
 		// lastExchange stays, since the peer asked: this node may still have to ask another
 		// one. If the peer joined lately, it keeps fewer broadcasts than others do.
-		dg.tellAll(now, l, dg.away.absentSince(now, l.peer.ID), false)
+		dg.tellAll(now, l, dg.away.AbsentSince(now, l.peer.ID), false)
 	}
 }
 
 // takeBaseline marks the broadcasts as heard that were published before this node joined. They are
 // not asked for, and do not count as missed.
 func (dg *digests) takeBaseline(now member.Time, o *origin, e *wire.HeardEntry) {
-	if o.base > 0 || o.kept > 0 {
+	if o.Base() > 0 || o.kept > 0 {
 		// This node has broadcasts of the origin already, and goes on from the first of them.
 		dg.intake.giveUp(now, o, min(e.Base, o.excused))
 		return
 	}
 	o.startWith(e, now)
 	dg.repairs.end(o)
-	dg.repairs.expect(now, o, o.top)
+	dg.repairs.expect(now, o, o.Top())
 }
 
 // compare finds the broadcasts that a peer has and this node lacks, and remembers the peer as a
@@ -325,76 +328,21 @@ func (dg *digests) compare(now member.Time, l *link, o *origin, e *wire.HeardEnt
 	// What the origin no longer keeps, others drop as early. Any other peer may lack broadcasts only
 	// because it joined later.
 	present := dg.heard.index[o.id] == o
-	if e.Floor > o.base && present && e.Origin == l.peer.ID || e.Floor > o.base+aheadMax {
+	if e.Floor > o.Base() && present && e.Origin == l.peer.ID || e.Floor > o.Base()+dedup.AheadMax {
 		dg.intake.giveUp(now, o, e.Floor)
 	}
 	top := e.Base
-	first, found := o.nextHole(o.base, e.Base)
+	first, found := o.NextHole(o.Base(), e.Base)
 	for run := (wire.Run{}); e.Above.Next(&run); {
 		if !found {
-			first, found = o.nextHole(max(run.After, o.base), run.To)
+			first, found = o.NextHole(max(run.After, o.Base()), run.To)
 		}
 		top = run.To
 	}
 	if !found {
 		return
 	}
-	top = min(top, o.base+aheadMax)
-	o.raiseTop(top)
-	dg.repairs.offered(now, o, ad{l, e.Floor, first.After, top})
-}
-
-// digestBuilder makes a [wire.Heard], which says which broadcasts of some origins were heard.
-// The buffers are reused.
-type digestBuilder struct {
-	rand    *rand.Rand
-	msg     wire.Heard
-	entries []byte // encoded
-	runs    []byte // of the entry that is being encoded
-}
-
-// runsTold bounds the runs of broadcasts above the base in one entry. Most entries have none or
-// one.
-const runsTold = 16
-
-// begin starts an empty digest.
-func (d *digestBuilder) begin() *digestBuilder {
-	d.entries = d.entries[:0]
-	return d
-}
-
-// size returns the bytes of all entries so far.
-func (d *digestBuilder) size() int { return len(d.entries) }
-
-// add adds which broadcasts of an origin were heard. Of more runs than fit, each entry lists another
-// part, so that a peer learns of all of them in the end.
-func (d *digestBuilder) add(o *origin) {
-	e := wire.HeardEntry{Origin: o.id, Epoch: o.epoch, Floor: min(o.floor, o.base), Base: o.base}
-	d.runs = d.runs[:0]
-	skip := 0
-	if all := o.runs(); all > runsTold {
-		skip = min(max(draw.Below(d.rand, all+runsTold)-runsTold, 0), all-runsTold) // the ends as often as the rest
-	}
-	n, last := 0, o.base
-	for run, ok := o.nextHeard(last); ok && n < runsTold; run, ok = o.nextHeard(run.To) {
-		if skip--; skip < 0 {
-			d.runs, last = wire.AppendRun(d.runs, last, run), run.To
-			n++
-		}
-	}
-	e.Above = wire.NewRuns(d.runs, o.base)
-	d.entries = wire.AppendHeardEntry(d.entries, &e, n)
-}
-
-// addEntry adds an entry without runs.
-func (d *digestBuilder) addEntry(e *wire.HeardEntry) {
-	d.entries = wire.AppendHeardEntry(d.entries, e, 0)
-}
-
-// message returns the message with the entries so far. flags has its other fields. The message is
-// valid until the next call of begin.
-func (d *digestBuilder) message(flags wire.Heard) *wire.Heard {
-	d.msg = flags
-	d.msg.SetEntries(d.entries)
-	return &d.msg
+	top = min(top, o.Base()+dedup.AheadMax)
+	o.RaiseTop(top)
+	dg.repairs.offered(now, o, offer{From: l, Floor: e.Floor, After: first.After, Top: top})
 }

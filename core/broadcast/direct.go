@@ -1,77 +1,45 @@
 package broadcast
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/direct"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// directs holds the messages that this node has sent to single members, and those that it has
-// got from them.
+// directs connects package direct to the links and to the application. A send queue holds pieces only of unfinished
+// deliveries, and each delivery that is not withdrawn reports exactly one outcome.
 type directs struct {
 	*common
 	links *links
 
-	last    uint64 // the number of the last message of this node to single members
-	bytes   int    // of those under way; a message to several members counts once
-	freed   uint64 // how often one of them has made room for others
-	inboxes map[member.NodeID]*inbox
-	idleAt  member.Time // when the first unfinished message in an inbox may have to be dropped
-	once    wire.Direct // reused
+	sender   direct.Sender
+	receiver direct.Receiver
+	once     wire.Direct // reused
 }
 
-// directMessage is a message of this node to one or more single members.
-type directMessage struct {
-	epoch   member.Epoch
-	seq     uint64
-	content []byte
-	chunked bool
-	copies  int // deliveries that are under way
-
-	// receipt is set if the message came from [Machine.Publish]. reached and live are then the
-	// counts for its receipt.
-	receipt       bool
-	reached, live int
-}
-
-// delivery is a direct message on its way to one member.
-type delivery struct {
-	*directMessage
-	queued int // chunks that were given to a lane; a small message counts as one
-	acked  int
-	over   bool // acknowledged, refused or given up
-}
-
-// outbox holds the messages that are on their way to one member alone.
-type outbox struct {
-	open    []*delivery               // in the order of their numbers; some may be over, but not the first
-	waiting [wire.LaneEnd][]*delivery // for each lane, those of which it does not have all pieces yet
-	count   int
-	bytes   int
+func newDirects(s *common, ls *links) directs {
+	limits := &s.cfg.Limits
+	return directs{
+		common:   s,
+		links:    ls,
+		sender:   direct.NewSender(direct.Limits{Datagram: s.cfg.PayloadMax, Count: limits.InFlight, Bytes: limits.InFlightBytes + contentOverhead}),
+		receiver: direct.NewReceiver(limits.MessageSize+contentOverhead, limits.WindowBytes+contentOverhead, &s.drops),
+	}
 }
 
 const (
-	// directsAll bounds the bytes in flight to all members together, as a multiple of
-	// [Limits.InFlightBytes]. A silent member keeps its share until the failure detector has
-	// declared it dead, which takes some seconds.
-	directsAll = 8
 	// feedMax is how many pieces may wait on a lane before this part stops adding to it. Relays
 	// use the same lane and should not have to wait for long.
 	feedMax = 256
-	// chunksAsked is how many chunks are sent before the receiver has acknowledged the first,
-	// since it may have no room, or refuse the size.
-	chunksAsked = 8
 	// directPatience is the longest wait before a message is repeated. The sender repeats it for
 	// as long as the member lives.
 	directPatience = 2 * time.Second
-	// directOverhead is the most that a [wire.Direct] adds to a whole content: 4 bytes of
-	// envelope, then flags, number, epoch, seq and floor.
-	directOverhead = 4 + 1 + 4 + 10 + 8 + 8
 )
 
 // Send sends a message to one member, and repeats it until the member acknowledges it. It
@@ -88,15 +56,15 @@ func (ds *directs) Send(now member.Time, to member.NodeID, topic string, payload
 	if to == ds.cfg.ID {
 		msg := ds.newMessage(new(wire.Content), topic, payload)
 		ds.sendSelf(msg)
-		return wire.DirectSeq + msg.seq, true, nil
+		return msg.Seq(), true, nil
 	}
 	l := ds.links.linkTo(*peer)
-	if !ds.admitsTo(l, len(payload)) {
+	if !ds.sender.Admits(&l.out, len(payload)) {
 		return 0, false, ErrBackpressure
 	}
 	msg := ds.newMessage(new(wire.Content), topic, payload)
 	ds.dispatch(l, msg)
-	return wire.DirectSeq + msg.seq, false, nil
+	return msg.Seq(), false, nil
 }
 
 // SendOnce sends a message to one member in a single datagram, which may be lost. Errors: those
@@ -109,14 +77,14 @@ func (ds *directs) SendOnce(now member.Time, to member.NodeID, topic string, pay
 	}
 	msg := ds.newMessage(new(wire.Content), topic, payload)
 	switch {
-	case msg.chunked:
-		return fmt.Errorf("send %d bytes in one datagram, which holds %d of a content: %w", len(payload), ds.cfg.PayloadMax-directOverhead, ErrSize)
+	case msg.Lane() == wire.LaneBulk:
+		return fmt.Errorf("send %d bytes in one datagram, which holds %d of a content: %w", len(payload), ds.cfg.PayloadMax-direct.Overhead, ErrSize)
 	case to == ds.cfg.ID:
 		ds.sendSelf(msg)
 		return nil
 	}
 	ds.stats.DirectSent++
-	ds.once = wire.Direct{Once: true, Epoch: msg.epoch, Seq: msg.seq, Body: msg.content}
+	ds.once = msg.Once()
 	ds.links.tell(ds.links.linkTo(*peer), &ds.once)
 	return nil
 }
@@ -125,10 +93,10 @@ func (ds *directs) SendOnce(now member.Time, to member.NodeID, topic string, pay
 func (ds *directs) Withdraw(now member.Time, to member.NodeID, seq uint64) {
 	ds.now = now
 	l := ds.links.byID[to]
-	if l == nil || l.out == nil {
+	if l == nil {
 		return
 	}
-	if d := l.out.find(seq - wire.DirectSeq); d != nil {
+	if d := l.out.Find(seq); d != nil {
 		ds.finish(l, d)
 	}
 }
@@ -155,16 +123,15 @@ func (ds *directs) recipient(to member.NodeID, topic string, payload []byte) (*e
 }
 
 // newMessage numbers a message, and encodes it as [common.encode] does.
-func (ds *directs) newMessage(c *wire.Content, topic string, payload []byte) *directMessage {
-	ds.last++
-	content := ds.encode(c, topic, payload)
-	return &directMessage{epoch: ds.cfg.Epoch, seq: ds.last, content: content, chunked: len(content)+directOverhead > ds.cfg.PayloadMax}
+func (ds *directs) newMessage(c *wire.Content, topic string, payload []byte) *direct.Message {
+	return ds.sender.NewMessage(ds.cfg.Epoch, ds.encode(c, topic, payload))
 }
 
 // sendSelf delivers a message of this node to itself.
-func (ds *directs) sendSelf(msg *directMessage) {
+func (ds *directs) sendSelf(msg *direct.Message) {
 	ds.stats.DirectSent++
-	ds.deliver(ds.cfg.ID, msg.epoch, msg.seq, 0, msg.content)
+	whole := msg.Once()
+	ds.deliver(ds.cfg.ID, whole.Epoch, whole.Seq, 0, whole.Body)
 }
 
 // publishTo sends a published message straight to the members that its filter names. sent is
@@ -182,7 +149,7 @@ func (ds *directs) publishTo(published *Message) (seq uint64, live int, sent boo
 		return 0, 0, true, err
 	}
 	for _, p := range peers {
-		if !ds.admitsTo(ds.links.linkTo(p), len(published.Payload)) {
+		if !ds.sender.Admits(&ds.links.linkTo(p).out, len(published.Payload)) {
 			return 0, 0, true, fmt.Errorf("%d bytes to %d members: %w", len(published.Payload), len(peers), ErrBackpressure)
 		}
 	}
@@ -190,167 +157,80 @@ func (ds *directs) publishTo(published *Message) (seq uint64, live int, sent boo
 	c.SetFilter(&published.Filter)
 	msg := ds.newMessage(&c, published.Topic, published.Payload)
 	published.Payload = c.Payload
-	msg.receipt, msg.reached, msg.live = true, 1, len(peers)+1
+	live = len(peers) + 1
+	msg.StartReceipt(live)
 	ds.stats.Published++
 	for _, p := range peers {
 		ds.dispatch(ds.links.linkTo(p), msg)
 	}
-	if msg.copies == 0 {
-		ds.tellReceipt(msg)
+	if len(peers) == 0 {
+		ds.cfg.Out.Report(msg.Receipt())
 	}
-	return wire.DirectSeq + msg.seq, msg.live, true, nil
-}
-
-// admitsTo reports whether one more message may be under way to a member.
-func (ds *directs) admitsTo(l *link, size int) bool {
-	limit := ds.cfg.Limits.InFlightBytes + contentOverhead
-	if ds.bytes > 0 && ds.bytes+size > directsAll*limit {
-		return false
-	}
-	o := l.out
-	return o == nil || o.count == 0 || o.count < ds.cfg.Limits.InFlight && o.bytes+size <= limit
+	return msg.Seq(), live, true, nil
 }
 
 // dispatch begins to send a message to one member.
-func (ds *directs) dispatch(l *link, msg *directMessage) {
-	if l.out == nil {
-		l.out = new(outbox)
-	}
-	if msg.copies++; msg.copies == 1 {
-		ds.bytes += len(msg.content)
-	}
-	o, d := l.out, &delivery{directMessage: msg}
-	o.open = append(o.open, d)
-	o.count++
-	o.bytes += len(msg.content)
-	which := laneFor(msg.chunked)
-	o.waiting[which] = append(o.waiting[which], d)
+func (ds *directs) dispatch(l *link, msg *direct.Message) {
+	ds.sender.Start(&l.out, msg)
 	ds.stats.DirectSent++
 	ds.links.wake(l, 0)
 }
 
-// pieces returns the number of pieces in which a message is sent.
-func (msg *directMessage) pieces() int {
-	if !msg.chunked {
-		return 1
-	}
-	return wire.Chunks(len(msg.content))
-}
-
-// find returns the delivery with a number; nil if there is none or it is over.
-func (o *outbox) find(seq uint64) *delivery {
-	i, found := slices.BinarySearchFunc(o.open, seq, func(d *delivery, seq uint64) int { return cmp.Compare(d.seq, seq) })
-	if !found || o.open[i].over {
-		return nil
-	}
-	return o.open[i]
-}
-
-// floor returns the number of the first delivery that is not over.
-func (o *outbox) floor() uint64 { return o.open[0].seq }
-
-// waits reports whether there are pieces that no lane has yet.
-func (o *outbox) waits() bool {
-	return len(o.waiting[wire.LaneSmall])+len(o.waiting[wire.LaneBulk]) > 0
-}
-
 // feed gives waiting pieces to the lanes of a link, as far as there is room. It reports whether it has
 // added any.
-func (o *outbox) feed(l *link) (fed bool) {
-	if o == nil {
+func (l *link) feed() (fed bool) {
+	if l.out.Empty() {
 		return false
 	}
 	for which := range wire.LaneEnd {
-		lane, queue := &l.lanes[which], &o.waiting[which]
-		for len(*queue) > 0 && lane.waiting() < feedMax {
-			d := (*queue)[0]
-			if d.over || d.queued == d.pieces() {
-				(*queue)[0] = nil
-				*queue = (*queue)[1:]
-				continue
-			}
-			if d.queued >= chunksAsked && d.acked == 0 {
+		lane := &l.lanes[which]
+		for lane.waiting() < feedMax {
+			d := l.out.Ready(which)
+			if d == nil {
 				break
 			}
 			p := lane.add()
 			if p == nil {
 				break
 			}
-			p.kind, p.delivery, p.chunk = directPiece, d, int32(d.queued)
-			d.queued++
+			p.kind, p.delivery, p.chunk = directPiece, d, int32(d.TakePiece())
 			fed = true
 		}
 	}
 	return fed
 }
 
-// acked takes the ack for a piece of a delivery. The delivery ends when all pieces are acknowledged,
-// or one is refused.
-func (ds *directs) acked(l *link, d *delivery, kind wire.AckKind) {
-	d.acked++
-	switch {
-	case d.over:
-	case kind == ackReused:
-		ds.rollback.proven = ds.rollback.proven || d.epoch == ds.cfg.Epoch
+// acked takes the ack for a piece of a delivery, and ends the delivery if that decides its outcome.
+func (ds *directs) acked(l *link, d *direct.Delivery, kind wire.AckKind) {
+	switch l.out.OnAck(d, kind) {
+	case direct.Reused:
+		if d.Epoch() == ds.cfg.Epoch {
+			ds.rollback.OnDirectReused()
+		}
 		ds.conclude(l, d, "refused")
-	case kind == wire.AckRefused:
+	case direct.Refused:
 		ds.conclude(l, d, "refused")
-	case d.acked == d.pieces():
+	case direct.Delivered:
 		ds.conclude(l, d, "")
 	}
 }
 
 // conclude ends a delivery and reports the outcome. reason is empty if the message has arrived.
-func (ds *directs) conclude(l *link, d *delivery, reason string) {
+func (ds *directs) conclude(l *link, d *direct.Delivery, reason string) {
 	ds.finish(l, d)
 	if reason != "" {
 		ds.stats.DirectFailed++
 	}
-	if d.receipt {
-		if reason == "" {
-			d.reached++
-		}
-		ds.tellReceipt(d.directMessage)
+	ds.cfg.Out.Report(d.Conclude(l.peer.ID, reason))
+}
+
+// finish removes a delivery from its outbox, and its pieces from the lane. The caller has to trim the lane.
+func (ds *directs) finish(l *link, d *direct.Delivery) {
+	ds.sender.Finish(&l.out, d)
+	if !d.Outstanding() {
 		return
 	}
-	ds.cfg.Out.Report(effect.Event{
-		Kind: effect.SendEnded, ID: l.peer.ID, Epoch: d.epoch, Seq: wire.DirectSeq + d.seq, Reason: reason, Done: reason == "",
-	})
-}
-
-// tellReceipt reports how many members a published message has reached.
-func (ds *directs) tellReceipt(msg *directMessage) {
-	ds.cfg.Out.Report(effect.Event{
-		Kind: effect.ReceiptUpdated, Epoch: msg.epoch, Seq: wire.DirectSeq + msg.seq, Count: msg.reached, Total: msg.live, Done: msg.copies == 0,
-	})
-}
-
-// finish removes a delivery from its outbox, and its pieces from the lane.
-func (ds *directs) finish(l *link, d *delivery) {
-	o := l.out
-	d.over = true
-	o.count--
-	o.bytes -= len(d.content)
-	if d.copies--; d.copies == 0 {
-		ds.bytes -= len(d.content)
-	}
-	ds.freed++
-	for len(o.open) > 0 && o.open[0].over {
-		o.open[0] = nil
-		o.open = o.open[1:]
-	}
-	if len(o.open) == 0 {
-		l.out = nil // an idle link keeps no outbox
-	}
-	if d.acked < d.queued {
-		ds.recall(l, d)
-	}
-}
-
-// recall closes the pieces of a delivery that are queued or not acknowledged. The caller has to
-// trim the lane.
-func (ds *directs) recall(l *link, d *delivery) {
-	lane := &l.lanes[laneFor(d.chunked)]
+	lane := &l.lanes[d.Lane()]
 	for n := lane.first; n != lane.next; n++ {
 		if p := lane.at(n); p.delivery == d {
 			lane.close(p)
@@ -371,7 +251,47 @@ func (ds *directs) Gone(now member.Time, id member.NodeID) {
 
 // undeliverable ends all deliveries to a member that is gone.
 func (ds *directs) undeliverable(l *link) {
-	for l.out != nil {
-		ds.conclude(l, l.out.open[0], "gone")
+	for !l.out.Empty() {
+		ds.conclude(l, l.out.Oldest(), "gone")
 	}
+}
+
+// onDirect takes a message, or a chunk of one, that a member has sent to this node alone. The
+// sender repeats it until it is acknowledged.
+func (ds *directs) onDirect(now member.Time, l *link, d *wire.Direct) {
+	if _, known := ds.epochOf(l.peer.ID); !known {
+		ds.stranger = l.peer.ID
+		return
+	}
+	if d.Once {
+		ds.stats.DirectReceived++
+		ds.deliver(l.peer.ID, d.Epoch, d.Seq, 1, slices.Clone(d.Body))
+		return
+	}
+	content, kind, ok := ds.receiver.Take(now, l.peer.ID, d)
+	if content != nil {
+		ds.stats.DirectReceived++
+		ds.deliver(l.peer.ID, d.Epoch, d.Seq, 1, content)
+	}
+	if ok {
+		l.received(direct.Overhead + len(d.Body))
+		ds.links.ack(l, laneFor(d.Chunked), d.Number, kind)
+	}
+}
+
+// deliver reports a message that was sent to this node alone, if its filter does
+// not leave this node out.
+func (ds *directs) deliver(from member.NodeID, epoch member.Epoch, seq uint64, hops uint8, content []byte) {
+	var c wire.Content
+	if c.Decode(content) != nil || c.Query { // the chunks make no valid message
+		ds.drops[drop.Content]++
+		return
+	}
+	if f := c.Filter(); c.Filtered() && !ds.Matches(&f) {
+		return
+	}
+	ds.cfg.Out.Report(effect.Event{
+		Kind: effect.MessageReceived, ID: from, Epoch: epoch, Seq: wire.DirectSeq + seq, Key: ds.topics.name(c.Topic), Value: c.Payload, Hops: hops,
+		Direct: !c.Filtered(),
+	})
 }

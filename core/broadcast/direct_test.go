@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/direct"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -104,12 +105,12 @@ func TestMessagesToOneMemberSurviveLoss(t *testing.T) {
 // checkEmpty fails if a node still holds something for messages to single members.
 func checkEmpty(t *testing.T, n *node) {
 	t.Helper()
-	if n.directs.bytes != 0 {
-		t.Errorf("%d bytes are under way", n.directs.bytes)
+	if n.directs.sender.Bytes() != 0 {
+		t.Errorf("%d bytes are under way", n.directs.sender.Bytes())
 	}
 	for _, l := range n.links.all {
-		if l.out != nil {
-			t.Errorf("%d messages are under way", l.out.count)
+		if !l.out.Empty() {
+			t.Errorf("message %d is under way", l.out.Oldest().Seq())
 		}
 		for i := range l.lanes {
 			if lane := &l.lanes[i]; lane.open() != 0 || lane.inFlight != 0 {
@@ -230,7 +231,7 @@ func TestAnUnreliableMessageIsOneDatagram(t *testing.T) {
 	if got := w.nodes[1].got(); len(got) != 1 || w.packets != 1 {
 		t.Errorf("got %q in %d packets", got, w.packets)
 	}
-	fits := w.nodes[0].cfg.PayloadMax - directOverhead - len("topic") - 2
+	fits := w.nodes[0].cfg.PayloadMax - direct.Overhead - len("topic") - 2
 	if err := w.nodes[0].SendOnce(w.now, idOf(1), "topic", make([]byte, fits)); err != nil {
 		t.Error(err)
 	}

@@ -9,6 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/gap"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -97,9 +101,9 @@ func (n *node) checkInvariants(t *testing.T) {
 				own += b.size
 			}
 		}
-		if kept != o.kept || own != o.bytes || o.has(o.base+1) || o.first > o.base+1 || o.base+1 >= o.first+64 || o.top < o.base {
-			t.Fatalf("node %d: %d kept of %d, %d bytes of %d, base %d, first %d, top %d",
-				n.n, kept, o.kept, own, o.bytes, o.base, o.first, o.top)
+		if kept != o.kept || own != o.bytes || o.Has(o.Base()+1) || o.Top() < o.Base() {
+			t.Fatalf("node %d: %d kept of %d, %d bytes of %d, base %d, top %d",
+				n.n, kept, o.kept, own, o.bytes, o.Base(), o.Top())
 		}
 		bytes += own
 	}
@@ -165,7 +169,7 @@ func TestScatteredBroadcastsOfADeadOriginAreRepaired(t *testing.T) {
 		var kept []uint64
 		for i := range 1000 {
 			seq := w.publish(0, "payload", false)
-			if i > 2*pullBroadcasts && i%5 == 0 {
+			if i > 2*gap.PullMax && i%5 == 0 {
 				relay := wire.Relay{Repair: true, Body: sender.window.find(sender.heard.index[sender.id], seq).content}
 				relay.Origin, relay.Epoch, relay.Seq = sender.id, 1, seq
 				witness.onRelay(w.now, witness.links.linkTo(peerOf(0)), &relay)
@@ -342,8 +346,8 @@ func TestDuplicatesAreKnownAfterThePayloadIsGone(t *testing.T) {
 		w.runFor(10 * time.Millisecond)
 	}
 	o := w.nodes[1].heard.index[idOf(0)]
-	if o.base != 100 || len(o.above) > 2 || w.nodes[1].window.count > 15 {
-		t.Fatalf("base %d, %d words, %d kept", o.base, len(o.above), w.nodes[1].window.count)
+	if o.Base() != 100 || o.BitmapBytes() > 16 || w.nodes[1].window.count > 15 {
+		t.Fatalf("base %d, %d bytes, %d kept", o.Base(), o.BitmapBytes(), w.nodes[1].window.count)
 	}
 	for seq := range uint64(100) {
 		relays = append(relays, wire.Append(nil, &wire.Relay{
@@ -366,14 +370,14 @@ func TestEventsCountInTheEpochOfTheRecordAlone(t *testing.T) {
 	v := w.nodes[1].view
 	v.known = map[member.NodeID]bool{idOf(0): true, idOf(1): true}
 	relay(2, 1)
-	if d := w.nodes[1].drops; d[dropUnknownOrigin] != 1 || w.nodes[1].Deadline() != member.Never {
+	if d := w.nodes[1].drops; d[drop.UnknownOrigin] != 1 || w.nodes[1].Deadline() != member.Never {
 		t.Errorf("drops %v, deadline %v: want it dropped without an ack", d, w.nodes[1].Deadline())
 	}
 	v.epochs = map[member.NodeID]member.Epoch{idOf(0): 2}
 	v.version++
 	relay(0, 1)
 	relay(0, 3)
-	if d := w.nodes[1].drops; d[dropOtherEpoch] != 2 {
+	if d := w.nodes[1].drops; d[drop.OtherEpoch] != 2 {
 		t.Errorf("drops %v", d)
 	}
 	relay(0, 2)
@@ -406,7 +410,7 @@ func TestAJoinerDoesNotPullThePast(t *testing.T) {
 	b := slices.Clone(contact.out.Payload(contact.out.Last()))
 	contact.out.Reset()
 	w.receive(&item{to: joiner, from: contact, lane: effect.Stream, payload: b})
-	if joiner.drops[dropBaseline] != 1 {
+	if joiner.drops[drop.Baseline] != 1 {
 		t.Error("a node that is not joining did not drop the baseline")
 	}
 	joiner.SetJoining(true)
@@ -463,7 +467,7 @@ func TestANewcomerDoesNotKeepOthersFromAsking(t *testing.T) {
 	newcomer := w.nodes[2]
 	newcomer.boot(1)
 	for _, o := range []int{0, 1} {
-		newcomer.heard.originOf(w.now, idOf(o), 1).startAt(seq)
+		newcomer.heard.originOf(w.now, idOf(o), 1).StartAt(seq)
 	}
 	for range 10 {
 		w.ping(2, 0)
@@ -539,10 +543,9 @@ func TestASilentDelegateIsRepairedAround(t *testing.T) {
 	w.acquainted(20 * time.Millisecond)
 	origin := w.nodes[0]
 	delegates := map[int]bool{}
-	for _, p := range origin.tree.plan(
-		push{broadcast: &broadcast{size: 20}, chunk: small}, wire.Span{After: position(origin.id), To: position(origin.id)}) {
+	for _, p := range origin.layout().Plan(topology.Message{Chunk: small, Bytes: 20}, topology.Whole(origin.id, 0)) {
 		if len(delegates) < 7 {
-			delegates[w.byID[p.to.peer.ID].n] = true
+			delegates[w.byID[p.To.peer.ID].n] = true
 		}
 	}
 	w.cut = func(from, to *node) bool { return delegates[from.n] && to != origin } // delegates ack but do not relay
@@ -621,15 +624,15 @@ func TestANewEpochCountsAnew(t *testing.T) {
 	}
 }
 
-// A node remembers which broadcasts it received in up to endingsMax ended epochs: those that began last.
+// A node remembers which broadcasts it received in up to dedup.EndingsMax ended epochs: those that began last.
 func TestTheForgottenAreBounded(t *testing.T) {
-	const members = endingsMax + 10
+	const members = dedup.EndingsMax + 10
 	w := newWorld(t, 1, 1)
 	n := w.nodes[0]
 	n.view.epochs = map[member.NodeID]member.Epoch{}
 	for i := members; i > 0; i-- {
 		n.view.epochs[idOf(i)] = member.Epoch(i)
-		n.heard.originOf(w.now, idOf(i), member.Epoch(i)).startAt(7)
+		n.heard.originOf(w.now, idOf(i), member.Epoch(i)).StartAt(7)
 		n.Forget(w.now, idOf(i))
 	}
 	if len(n.heard.pasts) != pastsMax || len(n.heard.origins) != pastsMax || len(n.heard.index) != 0 {
@@ -637,17 +640,17 @@ func TestTheForgottenAreBounded(t *testing.T) {
 	}
 	w.after(n)
 	w.runFor(3 * time.Minute)
-	if len(n.heard.ended) != endingsMax || len(n.heard.origins) != 0 {
-		t.Errorf("%d endings and %d origins", len(n.heard.ended), len(n.heard.origins))
+	if n.heard.ended.Len() != dedup.EndingsMax || len(n.heard.origins) != 0 {
+		t.Errorf("%d endings and %d origins", n.heard.ended.Len(), len(n.heard.origins))
 	}
 	if o := n.heard.listed(w.now, &wire.HeardEntry{Origin: idOf(members + 1), Epoch: 10, Floor: 7, Base: 7}); o != nil {
 		t.Error("an epoch that may have been dropped is taken for news")
 	}
-	if o := n.heard.originOf(w.now, idOf(11), 11); o.base != 7 {
-		t.Errorf("a member that is back begins at %d", o.base)
+	if o := n.heard.originOf(w.now, idOf(11), 11); o.Base() != 7 {
+		t.Errorf("a member that is back begins at %d", o.Base())
 	}
-	if o := n.heard.originOf(w.now, idOf(10), 10); o.base != 0 {
-		t.Errorf("the epoch that was dropped is known up to %d", o.base)
+	if o := n.heard.originOf(w.now, idOf(10), 10); o.Base() != 0 {
+		t.Errorf("the epoch that was dropped is known up to %d", o.Base())
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -92,7 +94,7 @@ func hostile() [][]byte {
 	add(&wire.Relay{Dot: dot(1, 2), Body: content}, &wire.Relay{Dot: dot(1, 1), Body: content})
 	add(&wire.Relay{Dot: dot(0, 9), Body: content, Delegate: true}) // an own broadcast that was never sent
 	add(&wire.Relay{Dot: dot(1, wire.SeqMax), Body: content})
-	add(&wire.Relay{Dot: dot(1, aheadMax), Body: content}, &wire.Relay{Dot: dot(1, aheadMax+1), Body: content})
+	add(&wire.Relay{Dot: dot(1, dedup.AheadMax), Body: content}, &wire.Relay{Dot: dot(1, dedup.AheadMax+1), Body: content})
 	chunk := make([]byte, wire.ChunkSize)
 	add(&wire.Relay{Dot: dot(1, 1), Chunked: true, Size: 100_000, Body: chunk},
 		&wire.Relay{Dot: dot(1, 1), Chunked: true, Size: 99_000, Body: chunk},
@@ -139,7 +141,7 @@ func TestHostileMembersAreBounded(t *testing.T) {
 	if got := len(n.links.linkTo(peerOf(1)).repairs); got > repairsMax {
 		t.Errorf("%d answers queued for one peer", got)
 	}
-	if n.drops[dropPull] == 0 {
+	if n.drops[drop.Pull] == 0 {
 		t.Error("no pull was refused")
 	}
 	// Many unknown senders.

@@ -3,6 +3,8 @@ package broadcast
 import (
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -16,13 +18,13 @@ type heard struct {
 	origins []*origin                     // those of index and pasts, in order of arrival
 	index   map[member.NodeID]*origin     // members in their present epochs
 	quiet   map[member.NodeID]quietOrigin // the same, if nothing of them is kept; only if Batched
-	pasts   map[life]*origin              // other epochs whose broadcasts may still be kept somewhere
+	pasts   map[dedup.Life]*origin        // other epochs whose broadcasts may still be kept somewhere
 	pastDue member.Time                   // when to look for pasts that can end
-	ended   endings
+	ended   dedup.Endings
 }
 
 // any reports whether this node knows of an origin, present or ended.
-func (h *heard) any() bool { return len(h.origins)+len(h.quiet)+len(h.ended) > 0 }
+func (h *heard) any() bool { return len(h.origins)+len(h.quiet)+h.ended.Len() > 0 }
 
 // originOf returns what was heard from a member in an epoch. It returns nil, and counts a drop,
 // if the member is unknown, or the epoch is neither its present one nor one of its pasts.
@@ -31,13 +33,13 @@ func (h *heard) originOf(now member.Time, id member.NodeID, epoch member.Epoch) 
 		return o
 	}
 	present, known := h.epochOf(id)
-	o := h.pasts[life{epoch, id}]
+	o := h.pasts[dedup.Life{Epoch: epoch, ID: id}]
 	switch {
 	case !known:
-		h.drops[dropUnknownOrigin]++
+		h.drops[drop.UnknownOrigin]++
 		return nil
 	case o == nil || epoch > present:
-		h.drops[dropOtherEpoch]++
+		h.drops[drop.OtherEpoch]++
 		return nil
 	}
 	o.overtaken = h.index[id] != nil && h.index[id].orderedSeen
@@ -60,7 +62,7 @@ func (h *heard) present(now member.Time, id member.NodeID, epoch member.Epoch) *
 		return nil
 	}
 	if o == nil {
-		o = h.take(life{epoch, id})
+		o = h.take(dedup.Life{Epoch: epoch, ID: id})
 		h.index[id] = o
 	}
 	o.checked = version
@@ -69,15 +71,15 @@ func (h *heard) present(now member.Time, id member.NodeID, epoch member.Epoch) *
 
 // take returns the origin of an epoch that is not in the index, with all that is remembered of it.
 // The caller puts it into the index or the pasts.
-func (h *heard) take(l life) *origin {
+func (h *heard) take(l dedup.Life) *origin {
 	if o := h.pasts[l]; o != nil {
 		delete(h.pasts, l)
 		o.overtaken = false
 		return o
 	}
-	o := &origin{id: l.id, epoch: l.epoch}
-	if e, found := h.ended.remove(l); found {
-		o.startWith(&wire.HeardEntry{Base: e.last}, e.cameAt)
+	o := &origin{id: l.ID, epoch: l.Epoch}
+	if e, found := h.ended.Remove(l); found {
+		o.startWith(&wire.HeardEntry{Base: e.Last}, e.CameAt)
 	}
 	h.origins = append(h.origins, o)
 	return o
@@ -90,11 +92,11 @@ func (h *heard) listed(now member.Time, e *wire.HeardEntry) *origin {
 	if o := h.present(now, e.Origin, e.Epoch); o != nil {
 		return o
 	}
-	l := life{e.Epoch, e.Origin}
+	l := dedup.Life{Epoch: e.Epoch, ID: e.Origin}
 	if o := h.pasts[l]; o != nil {
 		return o
 	}
-	if h.ended.covers(e) || len(h.pasts) >= pastsMax {
+	if h.ended.Covers(e) || len(h.pasts) >= pastsMax {
 		return nil
 	}
 	o := h.take(l)
@@ -106,15 +108,14 @@ func (h *heard) listed(now member.Time, e *wire.HeardEntry) *origin {
 // This node may be the only one left to tell others of it.
 func (h *heard) listedOwn(now member.Time, e *wire.HeardEntry) {
 	if e.Epoch == h.cfg.Epoch {
-		h.rollback.proven = h.rollback.proven || topOf(e) > h.seq
-		h.rollback.listed = max(h.rollback.listed, e.Base)
+		h.rollback.OnDigest(e.Base, dedup.TopOf(e), h.seq)
 	}
-	l := life{e.Epoch, e.Origin}
-	if e.Epoch >= h.cfg.Epoch || h.pasts[l] != nil || h.ended.covers(e) {
+	l := dedup.Life{Epoch: e.Epoch, ID: e.Origin}
+	if e.Epoch >= h.cfg.Epoch || h.pasts[l] != nil || h.ended.Covers(e) {
 		return
 	}
-	h.ended.remove(l)
-	h.ended.add(ending{l, topOf(e), now})
+	h.ended.Remove(l)
+	h.ended.Add(dedup.Ending{Life: l, Last: dedup.TopOf(e), CameAt: now})
 }
 
 // forget is [Machine.Forget].
@@ -140,7 +141,7 @@ func without[T comparable](list []T, x T) []T {
 
 // A past is an origin that is not a member in its present epoch: the member has restarted or was
 // forgotten, or this node has never met it. Its broadcasts are kept, pulled and reported as missed
-// like any others. When there is nothing left to do, only its last number stays (endings.go).
+// like any others. When there is nothing left to do, only its last number stays ([dedup.Endings]).
 
 // pastsMax bounds the pasts, at some 250 B each.
 const pastsMax = 4096
@@ -161,7 +162,7 @@ func (h *heard) retire(now member.Time, o *origin) {
 // be on their way.
 func (h *heard) addPast(now member.Time, o *origin) {
 	if h.pasts == nil {
-		h.pasts = make(map[life]*origin)
+		h.pasts = make(map[dedup.Life]*origin)
 	}
 	h.pasts[o.life()] = o
 	o.checked, o.pastUntil = 0, now.Add(h.cfg.Timing.Window)
@@ -190,7 +191,7 @@ func (h *heard) tickPasts(now member.Time) {
 // end reports the missing broadcasts of an origin as missed, drops the others, and remembers its
 // last number. The caller removes it from the origins.
 func (h *heard) end(now member.Time, o *origin) {
-	h.intake.giveUp(now, o, o.top)
+	h.intake.giveUp(now, o, o.Top())
 	h.intake.clear(now, o)
-	h.ended.add(ending{o.life(), o.base, o.cameAt})
+	h.ended.Add(dedup.Ending{Life: o.life(), Last: o.Base(), CameAt: o.cameAt})
 }

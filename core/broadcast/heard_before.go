@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -26,43 +27,45 @@ func (dg *digests) AppendHeardBefore(b []byte, unread Unread) []byte {
 		return b // nothing is owed to a node that has never been a member
 	}
 	origins := slices.SortedFunc(slices.Values(dg.heard.origins), func(a, b *origin) int {
-		return b.life().compare(a.life())
+		return b.life().Compare(a.life())
 	})
-	d, ended := dg.links.msg.digest.begin(), dg.heard.ended
-	missed := func(l life) uint64 { return dg.unreported[l] + unread(l.id, l.epoch) }
-	addEnded := func(after life) {
-		for ; len(ended) > 0 && ended[len(ended)-1].compare(after) > 0; ended = ended[:len(ended)-1] {
-			e := &ended[len(ended)-1]
-			d.addEntry(&wire.HeardEntry{Origin: e.id, Epoch: e.epoch, Floor: min(missed(e.life), e.last), Base: e.last})
+	d, ended := dg.links.msg.digest.Begin(), &dg.heard.ended
+	next := ended.Len() - 1
+	missed := func(l dedup.Life) uint64 { return dg.unreported[l] + unread(l.ID, l.Epoch) }
+	addEnded := func(after dedup.Life) {
+		for ; next >= 0 && ended.At(next).Compare(after) > 0; next-- {
+			e := ended.At(next)
+			d.AddEntry(&wire.HeardEntry{Origin: e.ID, Epoch: e.Epoch, Floor: min(missed(e.Life), e.Last), Base: e.Last})
 		}
 	}
 	for _, o := range origins {
 		addEnded(o.life())
-		if o.top > 0 {
+		if o.Top() > 0 {
 			done, lost := o.delivered(missed(o.life()))
-			done.floor = min(lost, done.base)
-			d.add(&done)
+			d.Add(o.life(), &done, lost)
 		}
 	}
-	addEnded(life{})
-	return d.message(wire.Heard{Baseline: true}).AppendBody(b)
+	addEnded(dedup.Life{})
+	return d.Message(wire.Heard{Baseline: true}).AppendBody(b)
 }
 
-// delivered returns a copy of an origin that has only the broadcasts that must not come again.
+// delivered returns a copy of an origin's set that has only the broadcasts that must not come again.
 // Ordered ones that wait for earlier ones are not among them. The gaps are given up if the rest is
 // scattered, or if more are missed than fit into the floor. lost is the missed ones and those given up.
-func (o *origin) delivered(missed uint64) (done origin, lost uint64) {
-	done = origin{id: o.id, epoch: o.epoch, base: o.base, first: o.first, above: slices.Clone(o.above)}
+func (o *origin) delivered(missed uint64) (done dedup.Set, lost uint64) {
+	var held []uint64
 	for b := o.oldest; b != nil && o.held > 0; b = b.next {
-		if b.ordered && !b.delivered && b.seq > o.base {
-			done.above[(b.seq-o.first)/64] &^= 1 << (b.seq % 64)
+		if b.ordered && !b.delivered && b.seq > o.Base() {
+			held = append(held, b.seq)
 		}
 	}
-	if lost = missed; done.runs() > runsTold || missed > done.base {
-		for hole, ok := done.nextHole(0, o.top); ok; hole, ok = done.nextHole(hole.To, o.top) {
+	done = o.Without(held)
+	lost = missed
+	if !done.FitsDigest() || missed > done.Base() {
+		for hole, ok := done.NextHole(0, o.Top()); ok; hole, ok = done.NextHole(hole.To, o.Top()) {
 			lost += hole.To - hole.After
 		}
-		done.startAt(o.top)
+		done.StartAt(o.Top())
 	}
 	return done, lost
 }
@@ -73,7 +76,7 @@ func (dg *digests) restore(now member.Time, encoded []byte) {
 	if len(encoded) == 0 || before.Decode(encoded) != nil {
 		return
 	}
-	dg.recalled, dg.unreported = true, make(map[life]uint64)
+	dg.recalled, dg.unreported = true, make(map[dedup.Life]uint64)
 	if !before.Baseline {
 		dg.partial = make(map[member.NodeID]member.Epoch)
 	}
@@ -82,7 +85,7 @@ func (dg *digests) restore(now member.Time, encoded []byte) {
 		if dg.partial != nil {
 			dg.partial[e.Origin] = e.Epoch
 		} else if e.Floor > 0 {
-			dg.unreported[life{e.Epoch, e.Origin}] = e.Floor
+			dg.unreported[dedup.Life{Epoch: e.Epoch, ID: e.Origin}] = e.Floor
 		}
 	}
 }
@@ -93,7 +96,7 @@ func (dg *digests) reportGaps() {
 	if dg.unreported == nil {
 		return
 	}
-	for _, l := range slices.SortedFunc(maps.Keys(dg.unreported), life.compare) {
+	for _, l := range slices.SortedFunc(maps.Keys(dg.unreported), dedup.Life.Compare) {
 		dg.intake.miss(l, dg.unreported[l])
 	}
 	dg.unreported = nil
@@ -102,14 +105,14 @@ func (dg *digests) reportGaps() {
 // restore adds an entry of the list. The latest epoch of each member counts as its present one,
 // until the member table says otherwise.
 func (h *heard) restore(now member.Time, e *wire.HeardEntry) {
-	l, own := life{e.Epoch, e.Origin}, e.Origin == h.cfg.ID
+	l, own := dedup.Life{Epoch: e.Epoch, ID: e.Origin}, e.Origin == h.cfg.ID
 	switch o := h.index[e.Origin]; {
 	case own && e.Epoch == h.cfg.Epoch, o != nil && o.epoch == e.Epoch:
 	case o == nil && !own:
 		h.index[e.Origin] = h.take(l)
 		h.index[e.Origin].startWith(e, now)
-	case topOf(e) == e.Base:
-		h.ended.add(ending{l, e.Base, now})
+	case dedup.TopOf(e) == e.Base:
+		h.ended.Add(dedup.Ending{Life: l, Last: e.Base, CameAt: now})
 	default:
 		o = h.take(l)
 		o.startWith(e, now)

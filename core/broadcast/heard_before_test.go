@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -151,8 +152,8 @@ func TestGapsAtAStopAreNotLostSilently(t *testing.T) {
 	}{
 		{3, false, 3, 0},
 		{3, true, 6, 0},
-		{runsTold + 4, true, 2 * (runsTold + 4), 0},
-		{runsTold + 4, false, 0, runsTold + 4},
+		{dedup.RunsMax + 4, true, 2 * (dedup.RunsMax + 4), 0},
+		{dedup.RunsMax + 4, false, 0, dedup.RunsMax + 4},
 	} {
 		w := newCluster(t, 2)
 		sender, n := w.nodes[0], w.nodes[1]

@@ -1,7 +1,6 @@
 package broadcast
 
 import (
-	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -13,42 +12,37 @@ import (
 func (rp *repairs) expect(now member.Time, o *origin, top uint64) {
 	r := o.repair
 	if r == nil {
-		if o.complete() {
+		if o.Complete() {
 			return
 		}
 		r = &repair{due: member.Never}
 		o.repair = r
 		rp.origins = append(rp.origins, o)
 	}
-	r.dropMarks(o.base)
-	switch last := max(r.count-1, 0); {
-	case r.count > 0 && top <= r.marks[last].top:
-	case r.count > 0 && now.Sub(r.marks[last].at) < markStep:
-		r.marks[last].top = top
-	case r.count == len(r.marks):
-		r.marks[last] = mark{top, now}
-	default:
-		r.marks[r.count] = mark{top, now}
-		r.count++
-	}
-	r.due = min(r.due, max(r.retry, r.marks[0].at.Add(rp.pullDelay())))
+	r.ages.Trim(o.Base())
+	r.ages.Add(now, top)
+	r.due = min(r.due, max(r.retry, r.ages.Oldest().Add(rp.pullDelay())))
 	rp.due = min(rp.due, r.due)
 }
 
 // offered takes note that a peer has missing broadcasts of an origin, and no longer keeps those up to
 // its floor.
-func (rp *repairs) offered(now member.Time, o *origin, a ad) {
-	rp.expect(now, o, a.top)
+func (rp *repairs) offered(now member.Time, o *origin, a offer) {
+	rp.expect(now, o, a.Top)
 	r := o.repair
 	if r == nil {
 		return
 	}
-	r.advertise(now, a)
-	if a.from.peer.ID == o.id && !rp.cfg.Batched {
+	r.sources.Add(a)
+	if soon := now.Add(pullEvery); r.retry > soon { // the next pull is far away, so it is sent sooner, and to this peer
+		r.sources.Prefer(a.From)
+		r.retry, r.due = soon, soon
+	}
+	if a.From.peer.ID == o.id && !rp.cfg.Batched {
 		r.offer.Start(now, rp.cfg.Timing.Window/2)
 	}
-	if a.floor > o.base {
-		r.noLongerKept(now, a.floor)
+	if a.Floor > o.Base() {
+		r.noLongerKept(now, a.Floor)
 	}
 	rp.due = min(rp.due, r.due)
 }
@@ -60,18 +54,17 @@ func (rp *repairs) got(now member.Time, o *origin, seq uint64) {
 	if r == nil {
 		return
 	}
-	r.tries = 0
 	rp.window.onUnderWay(now, now.Sub(r.knownSince(now, seq)), true)
 	if seq <= r.dropped { // another peer still keeps them
 		r.dropAt = now.Add(dropPatience)
 	}
-	if r.asked > 0 {
+	awaited, complete := r.pulls.OnArrival()
+	if awaited {
 		rp.cfg.Congestion.Repaired(now)
-		r.brought++
-		if r.asked--; r.asked == 0 {
-			r.retry, r.due = now, now
-			rp.due = now
-		}
+	}
+	if complete {
+		r.retry, r.due = now, now
+		rp.due = now
 	}
 }
 
@@ -100,7 +93,7 @@ func (rp *repairs) gotChunk(now member.Time, b *broadcast, from *link, r *wire.R
 	p := b.parts
 	first := p.source == nil
 	if first { // a digest may have told of the broadcast while this chunk waited for the link
-		rp.backlog.delay = b.born.Sub(b.origin.repair.knownSince(now, b.seq))
+		rp.backlog.OnFirstChunk(b.born.Sub(b.origin.repair.knownSince(now, b.seq)))
 	}
 	rp.window.onUnderWay(now, now.Sub(min(b.born, b.origin.repair.knownSince(now, b.seq))), true)
 	p.source, p.fruitless = from, 0
@@ -108,11 +101,11 @@ func (rp *repairs) gotChunk(now member.Time, b *broadcast, from *link, r *wire.R
 	switch {
 	case !r.Repair:
 		p.asked = 0
-		rp.backlog.pushed(now, r.Age, first)
+		rp.backlog.OnPushed(now, r.Age, first)
 		if first { // a node that only receives has no other sign of a backlog
 			rp.cfg.Congestion.OnStreamWait(now, b.origin.id, now.Sub(b.origin.repair.knownSince(now, b.seq)))
 		}
-		p.until = rp.backlog.until
+		p.until = rp.backlog.Until()
 	case first || p.asked == 1:
 		p.asked, p.due = 0, now
 	case p.asked > 0:
@@ -144,42 +137,10 @@ func (rp *repairs) stallWait() time.Duration { return max(4*rp.links.timeout(), 
 
 // knownSince returns when this node learnt that a broadcast exists. r may be nil.
 func (r *repair) knownSince(now member.Time, seq uint64) member.Time {
-	for i := 0; r != nil && i < r.count; i++ {
-		if r.marks[i].top >= seq {
-			return r.marks[i].at
-		}
+	if r == nil {
+		return now
 	}
-	return now
-}
-
-// dropMarks drops the marks up to the base, since nothing is missing there.
-func (r *repair) dropMarks(base uint64) {
-	n := 0
-	for n < r.count && r.marks[n].top <= base {
-		n++
-	}
-	copy(r.marks[:], r.marks[n:r.count])
-	r.count -= n
-}
-
-// advertise remembers a peer that has missing broadcasts. If there are too many such peers, it
-// forgets the oldest. If the next pull is far away, it is sent sooner, and goes to this peer.
-func (r *repair) advertise(now member.Time, a ad) {
-	i := slices.IndexFunc(r.ads[:r.adCount], func(known ad) bool { return known.from == a.from })
-	if i >= 0 {
-		a.top = max(a.top, r.ads[i].top)
-	} else {
-		if r.adCount == len(r.ads) {
-			copy(r.ads[:], r.ads[1:])
-			r.adCount--
-		}
-		i = r.adCount
-		r.adCount++
-	}
-	r.ads[i] = a
-	if soon := now.Add(pullEvery); r.retry > soon {
-		r.turn, r.retry, r.due = i, soon, soon
-	}
+	return r.ages.KnownSince(now, seq)
 }
 
 // noLongerKept takes note that a peer no longer keeps the broadcasts up to a number. All members keep

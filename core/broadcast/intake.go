@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -28,7 +30,7 @@ const contentOverhead = 16 << 10
 // if it was refused; then it must not be acknowledged. b is nil if
 // the broadcast is no longer kept.
 func (in *intake) take(now member.Time, o *origin, r *wire.Relay, from *link) (b *broadcast, fresh, ok bool) {
-	if r.Seq > o.base+aheadMax && in.cfg.Timing.HeardDelay < 0 {
+	if r.Seq > o.Base()+dedup.AheadMax && in.cfg.Timing.HeardDelay < 0 {
 		in.giveUp(now, o, r.Seq-1) // no digest will say that the earlier ones are past
 	}
 	b = in.window.find(o, r.Seq)
@@ -39,16 +41,16 @@ func (in *intake) take(now member.Time, o *origin, r *wire.Relay, from *link) (b
 	switch {
 	case b != nil && b.notice != r.Notice && r.Delegate, in.isNoticeForHere(r):
 		return nil, false, false // another delegate will get the span
-	case o.has(r.Seq):
+	case o.Has(r.Seq):
 		if b == nil {
 			in.takeLate(now, o, r)
 		}
 		return b, false, true
-	case r.Seq > o.base+aheadMax:
-		in.drops[dropWindow]++
+	case r.Seq > o.Base()+dedup.AheadMax:
+		in.drops[drop.Window]++
 		return nil, false, false
 	case size > in.cfg.Limits.MessageSize+contentOverhead || b != nil && (b.size != size || !r.Chunked):
-		in.drops[dropSize]++
+		in.drops[drop.Size]++
 		return nil, false, false
 	case r.Chunked:
 		return in.takeChunk(now, o, b, r, from)
@@ -82,8 +84,8 @@ func (in *intake) takeOwn(now member.Time, o *origin, seq uint64, content []byte
 	b := in.keep(now, o, seq, len(content))
 	b.content, b.born, b.delivered = content, now, true
 	b.chunked = len(content)+relayOverhead > in.cfg.PayloadMax
-	in.window.owed.append(b)
-	o.mark(seq)
+	b.offset = in.window.owed.Append(broadcastCost + b.size)
+	o.Mark(seq)
 	in.advance(now, o)
 	in.digests.announce(now, o)
 	return b
@@ -93,7 +95,7 @@ func (in *intake) takeOwn(now member.Time, o *origin, seq uint64, content []byte
 // of those was ordered and waited for this one, which is then given up; that cannot happen to a broadcast of this node.
 func (in *intake) keep(now member.Time, o *origin, seq uint64, size int) *broadcast {
 	in.makeRoom(now, o, broadcastCost+size)
-	if o.id != in.cfg.ID && o.has(seq) {
+	if o.id != in.cfg.ID && o.Has(seq) {
 		return nil
 	}
 	o.cameAt = now
@@ -111,7 +113,7 @@ func (in *intake) makeRoom(now member.Time, o *origin, size int) {
 // evict removes a broadcast from the window. If it is an ordered broadcast that waits for earlier
 // ones, it is delivered first, and the earlier ones are given up.
 func (in *intake) evict(now member.Time, b *broadcast) {
-	if b.kept && b.ordered && !b.delivered && b.content != nil && b.seq > b.origin.base {
+	if b.kept && b.ordered && !b.delivered && b.content != nil && b.seq > b.origin.Base() {
 		in.giveUp(now, b.origin, b.seq)
 	}
 	if !b.kept {
@@ -128,7 +130,7 @@ func (in *intake) expire(now member.Time) {
 	for b := in.window.expired(now); b != nil; b = in.window.expired(now) {
 		b.origin.expired = max(b.origin.expired, b.seq)
 		if in.digests.met == member.Never && in.isOwn(b) { // nobody has missed it
-			in.rollback.fresh = b.seq
+			in.rollback.Exempt(b.seq)
 		}
 		in.keepNews(b)
 		in.evict(now, b)

@@ -1,6 +1,8 @@
 package broadcast
 
 import (
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/direct"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/pacing"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -49,10 +51,10 @@ type piece struct {
 	tally     *tally     // nil if nobody counts who has it (receipts)
 	body      []byte     // of a report or an answer
 	answer    answerID
-	delivery  *delivery   // of a direct
-	first     member.Time // when it was sent for the first time
-	sent      member.Time // when it was sent last
-	due       member.Time // when the ack or report is overdue; Never while queued
+	delivery  *direct.Delivery // of a direct
+	first     member.Time      // when it was sent for the first time
+	sent      member.Time      // when it was sent last
+	due       member.Time      // when the ack or report is overdue; Never while queued
 }
 
 // lane holds the pieces of one kind of traffic that are on their way to a peer, in a window of
@@ -75,7 +77,7 @@ type lane struct {
 	replaced            member.Time          // see lastClosed
 	answered            member.Time          // when the last ack came
 	rtt                 congestion.RoundTrip // only for bulk; a chunk waits for the link much longer than a datagram
-	congestion          ledbat               // only for bulk
+	congestion          pacing.Window        // only for bulk
 	due                 member.Time          // no piece is due before
 }
 
@@ -84,10 +86,9 @@ const (
 	// piecesMax bounds the pieces on a lane, at 150 B each. Other limits stop a publisher
 	// earlier.
 	piecesMax = 2048
-	// smallWindow and bulkWindow bound the bytes that are sent and not acknowledged: some 60
-	// datagrams, which fit into the buffer of a socket, and at most 32 chunks; see type ledbat.
+	// smallWindow bounds the bytes that are sent in datagrams and not acknowledged: some 60
+	// datagrams, which fit into the buffer of a socket.
 	smallWindow = 64 << 10
-	bulkWindow  = 1 << 20
 )
 
 func (l *lane) at(n wire.Number) *piece { return &l.pieces[int(n)&(len(l.pieces)-1)] }

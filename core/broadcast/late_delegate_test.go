@@ -5,13 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 func TestADelegateServesABroadcastThatItHasGivenUp(t *testing.T) {
-	const nodes = 2 * starMax
+	const nodes = 2 * topology.StarMax
 	for _, size := range []int{10, 4000} {
 		taken := make(map[member.NodeID]bool)
 		w := newWorld(t, nodes, 1, func(c *Config) {

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/direct"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/pacing"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -25,7 +28,7 @@ type links struct {
 	detoursJudged member.Time  // see awaitDetour
 	largeKept     effect.Timer // see freeLarge
 
-	pace    pace
+	pace    pacing.AckTimes
 	scratch []byte
 	msg     outbound
 }
@@ -35,7 +38,7 @@ type outbound struct {
 	relay  wire.Relay
 	ack    wire.RelayAck
 	report wire.Report
-	digest digestBuilder
+	digest dedup.Digest
 	answer wire.Answer
 	direct wire.Direct
 }
@@ -46,14 +49,14 @@ type link struct {
 	checked uint64      // version of the members at which peer.Addr was looked up
 	heard   member.Time // when a message of the peer came last
 	lanes   [wire.LaneEnd]lane
-	out     *outbox // messages to this peer alone; nil if there are none (directs)
+	out     direct.Outbox // messages to this peer alone (directs)
 
 	relayed [wire.LaneEnd]relayed // by the peer
 
-	handed     uint64      // up to which handouts.total it has had its share of chunks (tree)
-	movesUntil member.Time // its stream makes progress, so a late chunk is still on its way
-	lag        lag         // (window)
-	throughput throughput
+	handed     pacing.Share // of the chunks for helpers (tree)
+	movesUntil member.Time  // its stream makes progress, so a late chunk is still on its way
+	lag        lag          // (window)
+	throughput pacing.Throughput
 	slowUntil  member.Time // until when it is given chunks to pass on only if no other can take them (tree)
 
 	// While answering runs, the answers to the peer's pulls for these origins are still in a queue (repairs).
@@ -139,7 +142,7 @@ func (l *link) idle() bool {
 			return false
 		}
 	}
-	return l.out == nil && !l.listed
+	return l.out.Empty() && !l.listed
 }
 
 // linkTo returns the link to a peer, and makes one if there is none.
@@ -331,9 +334,9 @@ func (ls *links) flushLink(now member.Time, l *link) {
 	w.control()
 	ls.queueReports(l)
 	w.pieces(now, wire.LaneControl)
-	l.out.feed(l)
+	l.feed()
 	w.pieces(now, wire.LaneSmall)
-	for !l.lanes[wire.LaneSmall].blocked && l.out.feed(l) {
+	for !l.lanes[wire.LaneSmall].blocked && l.feed() {
 		w.pieces(now, wire.LaneSmall)
 	}
 	w.repairs(now, false)
@@ -386,7 +389,7 @@ func (ls *links) eachOpen(visit func(*link, *piece)) {
 // resume lets a link be flushed if something waits for room on a lane, since there may be some
 // now.
 func (ls *links) resume(l *link, lane *lane) {
-	if lane.blocked || l.out != nil && l.out.waits() {
+	if lane.blocked || l.out.Waits() {
 		ls.wake(l, 0)
 	}
 }

@@ -5,6 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/absence"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/pacing"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/query"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/rollback"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -24,7 +30,7 @@ type Machine struct {
 	intake   intake
 	heard    heard
 	repairs  repairs
-	away     absences
+	away     absence.Tracker
 	tree     tree
 
 	// The exported methods of these parts are those of the machine.
@@ -40,18 +46,19 @@ func New(now member.Time, cfg Config) *Machine {
 	cfg.setDefaults()
 	m := &Machine{common: common{cfg: cfg, now: now}}
 	s := &m.common
+	s.shape = topology.New(cfg.ID, cfg.Place, m.links.linkTo)
 	m.window = window{common: s, links: &m.links}
 	m.links = links{common: s, window: &m.window, flushAt: member.Never, laneDue: member.Never}
-	m.links.msg.digest.rand = cfg.Rand
+	m.links.msg.digest = dedup.NewDigest(cfg.Rand)
 	m.receipts = receipts{common: s, links: &m.links, window: &m.window}
-	m.directs = directs{common: s, links: &m.links, idleAt: member.Never}
-	m.queries = queries{common: s, links: &m.links}
+	m.directs = newDirects(s, &m.links)
+	m.queries = queries{common: s, links: &m.links, table: query.NewTable(cfg.Limits.Queries, &s.drops)}
 	m.intake = intake{common: s, window: &m.window, queries: &m.queries, digests: &m.digests, repairs: &m.repairs}
 	m.heard = heard{common: s, intake: &m.intake, index: make(map[member.NodeID]*origin), pastDue: member.Never}
 	m.repairs = repairs{
 		common: s, links: &m.links, window: &m.window, intake: &m.intake, heard: &m.heard, tree: &m.tree, due: member.Never, chunksDue: member.Never,
 	}
-	m.away = absences{common: s}
+	m.away = absence.New(cfg.Timing.Window, cfg.Rand)
 	m.digests = digests{
 		common: s, links: &m.links, intake: &m.intake, heard: &m.heard, repairs: &m.repairs, away: &m.away,
 		due: member.Never, lastExchange: now, met: member.Never,
@@ -66,27 +73,27 @@ func New(now member.Time, cfg Config) *Machine {
 // past while there is something to send. The driver should first hand in what else has arrived
 // and then call Tick, so that all of it shares packets.
 func (m *Machine) Deadline() member.Time {
-	return min(m.links.flushAt, m.links.laneDue, m.directs.idleAt, m.window.due(), m.heard.pastDue,
-		m.repairs.due, m.repairs.chunksDue, m.away.due(), m.digests.due, m.turns.rest.Deadline(), m.receipts.look.Deadline())
+	return min(m.links.flushAt, m.links.laneDue, m.directs.receiver.Deadline(), m.window.due(), m.heard.pastDue,
+		m.repairs.due, m.repairs.chunksDue, m.away.Due(), m.digests.due, m.turns.rest.Deadline(), m.receipts.look.Deadline())
 }
 
 // Tick handles everything that is due, and sends what was collected.
 func (m *Machine) Tick(now member.Time) {
 	m.now = now
 	m.intake.expire(now)
-	m.window.owed.tick(now)
+	m.window.owed.Tick(now)
 	if m.intake.window.shrink() {
 		m.shrink()
 	}
 	m.links.freeLarge(now)
 	m.heard.tickPasts(now)
-	m.queries.expire(now)
+	m.queries.table.Expire(now)
 	m.tree.tickLanes(now)
 	m.receipts.tick(now)
 	m.repairs.tick(now)
 	m.repairs.tickChunks(now)
 	m.digests.tick(now)
-	m.directs.tick(now)
+	m.directs.receiver.Tick(now)
 	m.Flush(now)
 }
 
@@ -212,14 +219,14 @@ func (s *common) encode(c *wire.Content, topic string, payload []byte) []byte {
 }
 
 // SetEpoch begins a new epoch of this node, since the last one may have been used before. Its broadcasts are
-// numbered from 1 again, but see [rollback].
+// numbered from 1 again, but see package rollback.
 func (m *Machine) SetEpoch(now member.Time, epoch member.Epoch) {
 	if epoch == m.cfg.Epoch {
 		return
 	}
-	lost := m.rollback.inDoubt(m.seq)
+	lost := m.rollback.InDoubt(m.seq)
 	m.cfg.Epoch, m.seq = epoch, 0
-	m.rollback, m.window.owed = rollback{}, owed{}
+	m.rollback, m.window.owed = rollback.Detector{}, pacing.SendBuffer{}
 	if o := m.heard.index[m.cfg.ID]; o != nil {
 		m.heard.retire(now, o) // others may still ask for its broadcasts
 	}
@@ -345,7 +352,7 @@ func (m *Machine) verdict(b *broadcast, fresh bool, at arrival) wire.AckKind {
 
 // Lost takes note that a member was declared dead.
 func (m *Machine) Lost(now member.Time, id member.NodeID) {
-	m.away.lost(now, id)
+	m.away.Lost(now, id)
 	if o := m.heard.index[id]; o != nil { // no later broadcast will show others the gap
 		o.tellLate(now)
 	}
@@ -355,16 +362,24 @@ func (m *Machine) Lost(now member.Time, id member.NodeID) {
 // broadcasts that only this node knows of. If this node still hears it, nothing else shows the cut.
 func (m *Machine) Accused(now member.Time, by member.NodeID) {
 	if m.livePeer(by) != nil && m.heard.any() {
-		m.away.meet(now, by, m.away.cutSince(now))
+		m.away.Meet(now, by, m.away.CutSince(now))
 	}
 }
 
 // Woke takes note that this node did not run for some time.
-func (m *Machine) Woke(now member.Time, elapsed time.Duration) { m.away.woke(now, elapsed) }
+func (m *Machine) Woke(now member.Time, elapsed time.Duration) {
+	if since, away := m.away.Woke(now, elapsed); away {
+		for i := range m.randomPeers(2) {
+			m.away.Meet(now, m.picked[i].ID, since)
+		}
+	}
+}
 
 // OnProbe takes note that a member has answered a probe, and so hears this node.
 func (m *Machine) OnProbe(id member.NodeID) {
-	m.away.answered(m.now, id) // m.now may be old, which only makes the first digest due sooner
+	if m.away.AwaitsAnswer(id) && m.livePeer(id) != nil {
+		m.away.Answered(m.now, id) // m.now may be old, which only makes the first digest due sooner
+	}
 }
 
 // Recovered says that a suspect has answered.
@@ -378,11 +393,11 @@ func (m *Machine) Recovered(now member.Time, id member.NodeID) {
 // which of its broadcasts have come. The member may come back in the same epoch: a full table may
 // forget one that is only away, and an old packet may list one again.
 func (m *Machine) Forget(now member.Time, id member.NodeID) {
-	m.away.forget(id)
-	m.directs.forget(id)
+	m.away.Forget(id)
+	m.directs.receiver.Forget(id)
 	m.heard.forget(now, id)
 }
 
 // Freed returns how often a message of this node has made room for others. While the number
 // stays the same, a message that was refused with [ErrBackpressure] would be refused again.
-func (m *Machine) Freed() uint64 { return m.receipts.freed + m.directs.freed }
+func (m *Machine) Freed() uint64 { return m.receipts.freed + m.directs.sender.Freed() }

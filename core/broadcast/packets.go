@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/direct"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -104,7 +105,7 @@ func (w *writer) pieces(now member.Time, which wire.Lane) {
 func (w *writer) queued(now member.Time, which wire.Lane, count int) {
 	lane, window := &w.l.lanes[which], smallWindow
 	if which == wire.LaneBulk {
-		window = lane.congestion.window()
+		window = lane.congestion.Size()
 	}
 	for ; count > 0 && lane.unsent != lane.next && lane.inFlight < window; count-- {
 		n := lane.unsent
@@ -220,14 +221,8 @@ func (w *writer) repairs(now member.Time, bulk bool) {
 // direct writes a message to the peer alone, or a chunk of one, and returns its size.
 func (w *writer) direct(n wire.Number, l *link, p *piece) int {
 	ls, d := w.links, &w.links.msg.direct
-	msg := p.delivery.directMessage
-	*d = wire.Direct{Number: n, Epoch: msg.epoch, Seq: msg.seq, Floor: l.out.floor(), Body: msg.content}
-	if msg.chunked {
-		d.Chunked, d.Chunk, d.Size = true, int(p.chunk), len(msg.content)
-		start := d.Chunk * wire.ChunkSize
-		d.Body = msg.content[start:min(start+wire.ChunkSize, d.Size)]
-	}
-	w.room(directOverhead + len(d.Body))
+	*d = l.out.Piece(p.delivery, int(p.chunk), n)
+	w.room(direct.Overhead + len(d.Body))
 	size := w.add(d, &d.Body)
 	ls.stats.BytesDirect += uint64(size)
 	return size

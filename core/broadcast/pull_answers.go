@@ -3,6 +3,8 @@ package broadcast
 import (
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/gap"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -30,7 +32,7 @@ func (rp *repairs) onPull(now member.Time, l *link, p *wire.Pull) {
 		l.answering.Start(now, min(rp.cfg.Congestion.Standing(now)/2, pullEvery))
 	}
 	if !p.Chunks && slices.Contains(l.answered, o.id) { // a peer that only receives is the last to learn of a queue, and asks too often
-		rp.drops[dropPull]++
+		rp.drops[drop.Pull]++
 		return
 	}
 	bytes := max(rp.cfg.Congestion.RepairWindow(now, repairBytes), wire.PayloadMax)
@@ -43,18 +45,18 @@ func (rp *repairs) onPull(now member.Time, l *link, p *wire.Pull) {
 			give.chunksOf(rp.window.find(o, p.Seq), run)
 			continue
 		}
-		for seq := run.After + 1; seq <= min(run.To, o.top, run.After+pullBroadcasts); seq++ {
+		for seq := run.After + 1; seq <= min(run.To, o.Top(), run.After+gap.PullMax); seq++ {
 			give.broadcast(rp.window.find(o, seq))
 		}
-		give.lacks = give.lacks || run.To > o.top
+		give.lacks = give.lacks || run.To > o.Top()
 	}
 	if give.bytes < bytes && l.answering.Running(now) {
 		l.answered = append(l.answered, o.id)
 	}
 	if give.lacks {
-		d := rp.links.msg.digest.begin()
-		d.add(o)
-		rp.links.tell(l, d.message(wire.Heard{}))
+		d := rp.links.msg.digest.Begin()
+		o.addTo(d)
+		rp.links.tell(l, d.Message(wire.Heard{}))
 	}
 	rp.links.wake(l, 0)
 }
@@ -82,7 +84,7 @@ func (g *giver) broadcast(b *broadcast) {
 	case b.chunked: // the peer asks for the other chunks if they are not on their way
 		g.chunk(b, 0)
 	case g.bytes < b.size || len(g.l.repairs) >= repairsMax:
-		g.drops[dropPull]++
+		g.drops[drop.Pull]++
 	default:
 		g.bytes -= b.size
 		g.links.window.onRepair(g.now, g.now.Sub(b.born))
@@ -109,7 +111,7 @@ func (g *giver) chunk(b *broadcast, i int) {
 		g.lacks = true
 	case g.isOnItsWay(b, i), g.takeBack(b, i), g.hasBetterWay():
 	case g.chunks == 0 || len(g.l.repairs) >= repairsMax:
-		g.drops[dropPull]++
+		g.drops[drop.Pull]++
 	case g.isDetourFull(), !g.cfg.Congestion.SpendCopy(g.now, len(b.chunk(i))):
 		g.trickle(b, i)
 	default:
@@ -134,7 +136,7 @@ func (g *giver) trickle(b *broadcast, chunk int) {
 	idle := g.cfg.Congestion.Unqueued(g.now) && g.cfg.Congestion.State(g.now) < congestion.Delayed
 	hasRoom := (overdue && lane.chunks() == 0) || (idle && !lane.full() && !lane.slow && !g.isDetourFull())
 	if g.cfg.Batched || b.content == nil || !responsible || !hasRoom {
-		g.drops[dropPull]++
+		g.drops[drop.Pull]++
 		return
 	}
 	g.tree.push(g.now, g.l, push{broadcast: b, chunk: chunk}, false, wire.Span{})
@@ -151,7 +153,7 @@ func (g *giver) hasBetterWay() bool {
 // origin for a delegate while other chunks are being acknowledged. A copy would only lengthen the queue in which it waits.
 // The origin also takes for granted what its delegates may still be passing on.
 func (g *giver) isOnItsWay(b *broadcast, chunk int) bool {
-	spreading := g.now.Sub(max(b.born, b.handed)) < min(hopsMax*g.links.pace.mean, g.cfg.Timing.Window/2)
+	spreading := g.now.Sub(max(b.born, b.handed)) < min(hopsMax*g.links.pace.Mean(), g.cfg.Timing.Window/2)
 	if b.hops == 0 && spreading {
 		return true
 	}
@@ -180,7 +182,7 @@ func (g *giver) isOnItsWay(b *broadcast, chunk int) bool {
 
 // isSending reports whether the uplink of this node may still be busy with a broadcast.
 func (g *giver) isSending(b *broadcast) bool {
-	return g.isBacklogged() || g.links.pace.last < b.born || g.now.Sub(g.links.pace.last) < bulkTimeoutMin
+	return g.isBacklogged() || g.links.pace.Last() < b.born || g.now.Sub(g.links.pace.Last()) < bulkTimeoutMin
 }
 
 // takeBack gives a chunk to others if its delegate for all members has not acknowledged it, and reports

@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -17,8 +18,14 @@ type push struct {
 	turn      uint32 // see [handouts]
 }
 
-// own reports whether the broadcast was sent by this node.
-func (p push) own() bool { return p.broadcast.hops == 0 }
+// message describes a push to package topology.
+func (p push) message() topology.Message {
+	b := p.broadcast
+	return topology.Message{
+		Origin: b.origin.id, Seq: b.seq, Chunk: p.chunk, Chunks: wire.Chunks(b.size), Bytes: b.chunkSize(p.chunk),
+		Forwarded: b.hops > 0, Shared: b.isShared(),
+	}
+}
 
 // push queues a broadcast for a peer. If delegate is set, the peer has to pass it on to a span.
 // push returns false if there is no room on the lane, or the peer is spared; then it has to get the
@@ -54,7 +61,7 @@ func (tr *tree) bypassLaggard(now member.Time, p push, span wire.Span) bool {
 		return false
 	}
 	live := tr.cfg.Members.Live()
-	for _, i := range tr.members(span) {
+	for _, i := range tr.layout().Members(span) {
 		if p.tally.isLaggard(live[i].ID) {
 			l := tr.links.linkTo(live[i])
 			tr.push(now, l, p, false, span)
@@ -86,7 +93,7 @@ func (tr *tree) serve(now member.Time, b *broadcast, chunk int, span wire.Span, 
 		if s.arrival == at {
 			return // a repeated relay, whose report was sent or will be
 		}
-		known = known || s.chunk == chunk && within(span, s.span)
+		known = known || s.chunk == chunk && topology.Within(span, s.span)
 	}
 	if len(b.served) < servedMax {
 		b.served = append(b.served, servedSpan{arrival: at, chunk: chunk, span: span})
@@ -112,20 +119,6 @@ func (tr *tree) serveLate(now member.Time, o *origin, r *wire.Relay, chunk int, 
 // large broadcast three times over. More come only if many members fail. A span that was forgotten
 // may be served twice, which only costs copies.
 const servedMax = 256
-
-// within reports whether one span lies in another.
-func within(inner, outer wire.Span) bool {
-	if outer.Zone != 0 && outer.Zone != inner.Zone {
-		return false
-	}
-	if outer.After == outer.To {
-		return true
-	}
-	if inner.After == inner.To {
-		return false
-	}
-	return inner.After-outer.After <= inner.To-outer.After && inner.To-outer.After <= outer.To-outer.After
-}
 
 // admits reports whether this node may send one more message. If large messages that are kept for late
 // members take too many bytes, it first abandons the oldest of them.
@@ -180,9 +173,8 @@ func (tr *tree) leave(now member.Time, l *link, n wire.Number) {
 func (tr *tree) send(now member.Time, b *broadcast) (live int) {
 	t := tr.receipts.begin(now, b)
 	live = t.live
-	at := position(tr.cfg.ID)
 	p := push{broadcast: b, chunk: small, tally: t}
-	all := wire.Span{After: at, To: at}
+	all := topology.Whole(tr.cfg.ID, 0)
 	switch {
 	case tr.toOneZone(now, p):
 	case b.isShared() && len(tr.helpers(0)) > 0:

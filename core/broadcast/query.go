@@ -2,10 +2,10 @@ package broadcast
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/query"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/glob"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -21,18 +21,13 @@ type Query struct {
 	WantAck bool
 }
 
-// queries holds the queries that still accept answers.
+// queries connects the [query.Table] to the links and to the application.
 type queries struct {
 	*common
-	links  *links
-	asking pendings // queries of this node
-	asked  pendings // queries that this node may answer; its own may be among them
-	ended  uint64   // number of the query that [Machine.Ask] has ended last, to make room
+	links *links
+	table query.Table
+	ended uint64 // number of the query that [Machine.Ask] has ended last, to make room
 }
-
-// answersMax bounds the answers that one query accepts: several from each member of a large
-// cluster.
-const answersMax = 1 << 16
 
 // ErrQueries: too many queries are waiting for answers. It wraps [ErrBackpressure], but
 // messages may still be published.
@@ -53,14 +48,17 @@ type answerID struct {
 // members have answered. If there are too many queries, the first one that all members have
 // answered is ended early; see [Machine.Ended].
 func (m *Machine) Ask(now member.Time, q Query) (seq uint64, live int, err error) {
-	m.queries.expire(now)
+	m.queries.table.Expire(now)
 	m.queries.ended = 0
-	switch {
-	case !q.Filter.Valid():
+	if !q.Filter.Valid() {
 		return 0, 0, fmt.Errorf("ask: %w", ErrFilter)
-	case m.queries.asking.len() >= m.cfg.Limits.Queries && !m.queries.endAnswered():
-		return 0, 0, fmt.Errorf("ask while %d queries wait for answers: %w", m.queries.asking.len(), ErrQueries)
 	}
+	ended, ok := m.queries.table.MakeRoom()
+	if !ok {
+		asking, _ := m.queries.table.Len()
+		return 0, 0, fmt.Errorf("ask while %d queries wait for answers: %w", asking, ErrQueries)
+	}
+	m.queries.ended = ended
 	q.Timeout = min(q.Timeout, wire.QueryTimeoutMax*time.Millisecond)
 	c := wire.Content{Query: true, WantAck: q.WantAck, Timeout: q.Timeout}
 	c.SetFilter(&q.Filter)
@@ -69,42 +67,21 @@ func (m *Machine) Ask(now member.Time, q Query) (seq uint64, live int, err error
 		return 0, 0, err
 	}
 	id := wire.Dot{Origin: m.cfg.ID, Epoch: m.cfg.Epoch, Seq: seq}
-	m.queries.asking.add(id, now.Add(q.Timeout)).expected = most(&q.Filter, live)
+	m.queries.table.Ask(id, now.Add(q.Timeout), &q.Filter, live)
 	if m.Matches(&q.Filter) {
 		m.queries.deliver(now, id, &c, q.Timeout)
 	}
 	return seq, live, nil
 }
 
-// most returns the largest number of members that a filter can match.
-func most(f *Filter, live int) int {
-	wildcard := slices.ContainsFunc(f.Names, func(name string) bool { return strings.Contains(name, "*") })
-	if wildcard || len(f.Names) == 0 {
-		return live
-	}
-	return min(live, len(f.Names))
-}
-
 // EndQuery ends a query of this node before its timeout.
 func (qs *queries) EndQuery(epoch member.Epoch, seq uint64) {
-	if q := qs.asking.byID[wire.Dot{Origin: qs.cfg.ID, Epoch: epoch, Seq: seq}]; q != nil {
-		qs.asking.end(q)
-	}
+	qs.table.End(wire.Dot{Origin: qs.cfg.ID, Epoch: epoch, Seq: seq})
 }
 
 // Ended returns the number of the query that the last call of [Machine.Ask] has ended to make
 // room; 0 if there was none.
 func (m *Machine) Ended() uint64 { return m.queries.ended }
-
-// endAnswered ends the first query that all members have answered. It returns false if there is
-// none.
-func (qs *queries) endAnswered() bool {
-	q := qs.asking.makeRoom()
-	if q != nil {
-		qs.ended = q.Seq
-	}
-	return q != nil
-}
 
 // question takes a query of another member. It ignores the query if the filter does not match
 // this node, or the timeout has passed.
@@ -119,26 +96,14 @@ func (qs *queries) question(now member.Time, b *broadcast, c *wire.Content) {
 // deliver reports a query to the application. If Limits.Queries queries are already open for this
 // node to answer, it forgets the oldest.
 func (qs *queries) deliver(now member.Time, id wire.Dot, c *wire.Content, left time.Duration) {
-	qs.expire(now)
-	if qs.asked.len() >= qs.cfg.Limits.Queries {
-		qs.asked.makeRoom()
-		qs.drops[dropQueries]++
-	}
+	qs.table.Receive(now, id, left)
 	qs.stats.Queries++
-	q := qs.asked.add(id, now.Add(left))
-	qs.asked.yield(q)
 	if c.WantAck {
-		_ = qs.send(now, q, 0, nil) // if there is no room, the asker gets no confirmation
+		_ = qs.send(now, id, 0, nil) // if there is no room, the asker gets no confirmation
 	}
 	qs.cfg.Out.Report(effect.Event{
 		Kind: effect.QueryReceived, ID: id.Origin, Epoch: id.Epoch, Seq: id.Seq, Key: qs.topics.name(c.Topic), Value: c.Payload, Elapsed: left,
 	})
-}
-
-// expire forgets the queries whose timeout has passed.
-func (qs *queries) expire(now member.Time) {
-	qs.asked.expire(now)
-	qs.asking.expire(now)
 }
 
 // Answer answers a query that this machine has reported; several answers are allowed. The
@@ -149,15 +114,15 @@ func (qs *queries) Answer(now member.Time, asker member.NodeID, epoch member.Epo
 	if len(payload) > AnswerSizeMax {
 		return fmt.Errorf("answer of %d bytes, limit %d: %w", len(payload), AnswerSizeMax, ErrSize)
 	}
-	if q := qs.asked.find(now, wire.Dot{Origin: asker, Epoch: epoch, Seq: seq}); q != nil {
-		q.given++
-		return qs.send(now, q, q.given, payload)
+	id := wire.Dot{Origin: asker, Epoch: epoch, Seq: seq}
+	if index, ok := qs.table.NextAnswer(now, id); ok {
+		return qs.send(now, id, index, payload)
 	}
 	return fmt.Errorf("answer query %d of %s: %w", seq, asker.Short(), ErrExpired)
 }
 
 // send sends an answer to the asker, or takes it if that is this node.
-func (qs *queries) send(now member.Time, q *pending, index uint64, payload []byte) error {
+func (qs *queries) send(now member.Time, q wire.Dot, index uint64, payload []byte) error {
 	if q.Origin == qs.cfg.ID {
 		qs.answered(now, qs.cfg.ID, q.Seq, index, payload)
 		return nil
@@ -180,12 +145,12 @@ func (qs *queries) send(now member.Time, q *pending, index uint64, payload []byt
 // onAnswer takes an answer to a query of this node.
 func (qs *queries) onAnswer(now member.Time, l *link, a *wire.Answer) {
 	if a.Lane == wire.LaneControl {
-		qs.drops[dropAnswer]++
+		qs.drops[drop.Answer]++
 		return
 	}
 	qs.links.ack(l, a.Lane, a.Number, wire.AckTaken)
 	if a.Epoch != qs.cfg.Epoch || len(a.Payload) > AnswerSizeMax {
-		qs.drops[dropAnswer]++
+		qs.drops[drop.Answer]++
 		return
 	}
 	qs.answered(now, l.peer.ID, a.Seq, a.Index, a.Payload)
@@ -194,28 +159,13 @@ func (qs *queries) onAnswer(now member.Time, l *link, a *wire.Answer) {
 // answered reports an answer to a query of this node, if the query still accepts it and it is
 // not a repetition.
 func (qs *queries) answered(now member.Time, who member.NodeID, seq, index uint64, payload []byte) {
-	q := qs.asking.find(now, wire.Dot{Origin: qs.cfg.ID, Epoch: qs.cfg.Epoch, Seq: seq})
-	if q == nil || len(q.taken) >= answersMax {
-		qs.drops[dropAnswer]++ // it is too late, to an unknown query, or one too many
+	if !qs.table.AcceptAnswer(now, wire.Dot{Origin: qs.cfg.ID, Epoch: qs.cfg.Epoch, Seq: seq}, who, index) {
 		return
 	}
-	key := answerKey{who, index}
-	if _, known := q.taken[key]; known {
-		return
-	}
-	if q.taken == nil {
-		q.taken = make(map[answerKey]struct{})
-	}
-	q.taken[key] = struct{}{}
 	qs.stats.Answers++
 	e := effect.Event{Kind: effect.QueryAnswered, ID: who, Epoch: qs.cfg.Epoch, Seq: seq, Done: index > 0}
 	if index > 0 {
 		e.Value = append([]byte{}, payload...)
-	}
-	if index == 1 {
-		if q.answered++; q.answered == q.expected {
-			qs.asking.yield(q)
-		}
 	}
 	qs.cfg.Out.Report(e)
 }

@@ -138,8 +138,8 @@ func TestAQueryRepairedTooLateIsNotAsked(t *testing.T) {
 	w.runFor(5 * time.Second)
 	w.cut = nil
 	w.probeFor(5)
-	if got := fmt.Sprint(w.asked(seq)); got != "[0 1]" || w.nodes[2].heard.index[idOf(0)].base != seq {
-		t.Errorf("asked %s, base %d", got, w.nodes[2].heard.index[idOf(0)].base)
+	if got := fmt.Sprint(w.asked(seq)); got != "[0 1]" || w.nodes[2].heard.index[idOf(0)].Base() != seq {
+		t.Errorf("asked %s, base %d", got, w.nodes[2].heard.index[idOf(0)].Base())
 	}
 }
 
@@ -167,11 +167,8 @@ func TestAskRefusesWhatIsOutOfRange(t *testing.T) {
 // A node may ask without end: queries that all members have answered make room for new ones, a query that
 // was ended is forgotten at once, and messages can still be published.
 func TestQueriesGiveBackTheirPlaces(t *testing.T) {
-	w := newWorld(t, 3, 1)
+	w := newWorld(t, 3, 1, func(c *Config) { c.Limits.Queries = 8 })
 	asker := w.nodes[0]
-	for _, n := range w.nodes {
-		n.cfg.Limits.Queries = 8
-	}
 	ask := func(names ...string) (uint64, error) {
 		seq, _, err := asker.Ask(w.now, Query{Topic: "t", Timeout: time.Minute, Filter: Filter{Names: names}})
 		w.after(asker)
@@ -216,8 +213,8 @@ func TestQueriesGiveBackTheirPlaces(t *testing.T) {
 	w.runFor(time.Minute)
 	for _, n := range w.nodes {
 		n.Tick(w.now)
-		if n.queries.asked.len()+n.queries.asking.len() > 0 {
-			t.Errorf("node %d keeps %d and %d queries that are over", n.n, n.queries.asked.len(), n.queries.asking.len())
+		if asking, asked := n.queries.table.Len(); asked+asking > 0 {
+			t.Errorf("node %d keeps %d and %d queries that are over", n.n, asked, asking)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/pacing"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -24,7 +25,7 @@ type receipts struct {
 	lagging   []*tally     // large messages of this node that some members have not acknowledged in time, the oldest first
 	spreading []*tally     // large messages of this node that the link is carrying to most members, the oldest first
 	look      effect.Timer // until the next look at them; see tick
-	allowance allowance
+	allowance pacing.Allowance
 	roll      roll // see rollCall
 }
 
@@ -76,7 +77,7 @@ type tally struct {
 	bytes       int
 	published   member.Time
 	acked       member.Time // when a relay was last acknowledged; 0: none was (tree)
-	ackedBefore uint64      // allowance.acked when it was published
+	ackedBefore uint64      // allowance.Acked() when it was published
 	changed     bool        // in receipts.changed
 	// prompt counts the relays that hold back the publisher: those that are neither acknowledged
 	// nor overdue, and do not wait for a silent peer. At zero the publisher may go on, so one
@@ -108,7 +109,7 @@ func (rc *receipts) begin(now member.Time, b *broadcast) *tally {
 	if t.bulk {
 		rc.spreading = append(rc.spreading, t)
 		rc.own.spreading += t.bytes
-		t.ackedBefore = rc.allowance.acked
+		t.ackedBefore = rc.allowance.Acked()
 		if len(rc.spreading) == 1 && !rc.cfg.Batched {
 			rc.look.Start(now, 2*queueLook)
 		}
@@ -261,9 +262,9 @@ func (rc *receipts) closePiece(now member.Time, t *tally) {
 	switch {
 	case t.epoch != rc.cfg.Epoch:
 	case t.reached >= t.live:
-		rc.window.owed.remove(t.seq)
+		rc.window.owed.Remove(t.seq)
 	case t.acked == 0 && !rc.cfg.Batched:
-		rc.rollback.doubt(t.seq)
+		rc.rollback.Doubt(t.seq)
 	}
 	if 2*t.reached > t.live {
 		rc.cfg.Congestion.Carried(t.bytes)

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/gap"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/pacing"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -22,7 +25,7 @@ type repairs struct {
 	origins   []*origin   // those of which broadcasts are missing
 	due       member.Time // when the first of these origins is due
 	chunksDue member.Time // when to ask for chunks of the first unfinished broadcast
-	backlog   backlog
+	backlog   pacing.Backlog
 
 	runs    []byte    // scratch
 	sources []*link   // scratch
@@ -32,16 +35,10 @@ type repairs struct {
 // repair says which broadcasts of one origin are missing, and who may have them.
 type repair struct {
 	due      member.Time // when to call tickOrigin
-	marks    [6]mark     // the first count are in use, in ascending order
-	count    int
-	ads      [4]ad // the first adCount are in use: peers that have missing broadcasts
-	adCount  int
-	turn     int          // which peer to ask next
+	ages     gap.Ages
+	sources  gap.Sources[*link]
+	pulls    gap.Pulls
 	retry    member.Time  // earliest time of the next pull; one is under way until then
-	asked    int          // broadcasts that were asked for and have not come
-	brought  int          // broadcasts that have come since the last pull
-	most     int          // that a pull may ask for; see resize
-	tries    int          // pulls in a row without any broadcast
 	live     member.Time  // when the origin was last found live; see awaits
 	offer    effect.Timer // the origin has lately said that it keeps them
 	glutted  effect.Timer // no pulls are sent; see onAnswer
@@ -54,40 +51,25 @@ type repair struct {
 	dropAt  member.Time
 }
 
-// mark says when this node first knew that broadcasts up to top exist. They may still be on their
-// way.
-type mark struct {
-	top uint64
-	at  member.Time
-}
-
-// ad is a peer's advertisement: it has broadcasts in (floor, top] that this node lacks. The first that it
-// has listed follows after. Those before may be lost for good, and would fill every pull.
-type ad struct {
-	from              *link
-	floor, after, top uint64
-}
+// offer says which missing broadcasts the peer of a link has.
+type offer = gap.Offer[*link]
 
 const (
-	// pullBroadcasts and pullRuns bound what one pull asks for. The answer then takes some 30
-	// datagrams, and the pull itself one.
-	pullBroadcasts = 256
-	pullRuns       = 64
+	// pullRuns bounds the runs of one pull, so that it fits into a datagram.
+	pullRuns = 64
 	// pullFew is how many it asks for while a queue stands: those of one datagram or two.
 	pullFew = 8
-	// pullLeast is how many it asks for when one answer after the other is lost; see resize.
-	pullLeast = 2
-	// quickTries is how many peers are asked one round trip apart. After that the pauses grow,
-	// up to pullEvery. If the origin is not live, they grow up to pullSeldom: probably no other
+	// The pauses between fruitless pulls grow up to pullEvery.
+	// If the origin is not live, they grow up to pullSeldom: probably no other
 	// member has the missing broadcasts, but the origin may only be cut off, and have them when it
 	// comes back.
-	quickTries = 6
 	pullEvery  = time.Second
 	pullSeldom = 10 * time.Second
 	// pullDelayMax bounds the wait for broadcasts that may still be on their way.
 	pullDelayMax = time.Second
-	// markStep is the time within which new numbers share a mark.
-	markStep = 10 * time.Millisecond
+	// dropPatience is how long this node waits for missing broadcasts after a peer has said that it
+	// no longer keeps them, since another peer may still have them. It is longer than an [absence.Meeting].
+	dropPatience = 3 * time.Second
 )
 
 // tick sends the pulls that are due.
@@ -115,15 +97,15 @@ func (rp *repairs) tickOrigin(now member.Time, o *origin) {
 	r := o.repair
 	delay := rp.pullDelay()
 	ripe := uint64(0)
-	for _, k := range r.marks[:r.count] {
-		if !rp.awaits(now, o, k.at) {
-			rp.intake.giveUp(now, o, k.top) // no member keeps them any more
+	for top, since := range r.ages.All() {
+		if !rp.awaits(now, o, since) {
+			rp.intake.giveUp(now, o, top) // no member keeps them any more
 		}
-		if now.Sub(k.at) >= delay {
-			ripe = k.top
+		if now.Sub(since) >= delay {
+			ripe = top
 		}
 	}
-	if ripe > o.base && o.repair != nil && rp.cfg.Superseded != nil && rp.cfg.Superseded(now) {
+	if ripe > o.Base() && o.repair != nil && rp.cfg.Superseded != nil && rp.cfg.Superseded(now) {
 		rp.intake.giveUp(now, o, ripe)
 	}
 	if r.dropped > 0 && now >= r.dropAt {
@@ -136,14 +118,14 @@ func (rp *repairs) tickOrigin(now member.Time, o *origin) {
 	if o.repair == nil {
 		return
 	}
-	r.dropMarks(o.base)
-	if r.count == 0 {
-		rp.expect(now, o, o.top)
+	r.ages.Trim(o.Base())
+	if r.ages.Empty() {
+		rp.expect(now, o, o.Top())
 	}
 	rp.remind(now, o)
 	switch {
-	case ripe <= o.base:
-		r.due = max(r.marks[0].at.Add(delay), now.Add(time.Millisecond))
+	case ripe <= o.Base():
+		r.due = max(r.ages.Oldest().Add(delay), now.Add(time.Millisecond))
 	case now < r.retry:
 		r.due = r.retry
 	case r.glutted.Running(now), r.noRoom && rp.intake.crowded(), rp.intake.digests.joining && rp.intake.digests.awaitsBaseline(now):
@@ -170,60 +152,39 @@ func (rp *repairs) mayStillCome(o *origin) bool {
 	if epoch, known := rp.epochOf(o.id); known && epoch >= o.epoch {
 		return rp.liveOrigin(o) != nil
 	}
-	return slices.ContainsFunc(r.ads[:r.adCount], func(a ad) bool { return a.floor < min(a.top, r.dropped) })
+	return slices.ContainsFunc(r.sources.Offers(), func(a offer) bool { return a.Floor < min(a.Top, r.dropped) })
 }
 
 // pull asks one peer for the missing broadcasts up to a number. It takes turns among the peers that
 // have advertised them, the origin, and the peer that sent the last broadcast of the origin.
 func (rp *repairs) pull(now member.Time, o *origin, ripe uint64) {
 	r := o.repair
-	r.tries++
-	r.resize()
-	var last [2]ad
+	tries := r.pulls.Begin()
+	var last [2]offer
 	n := 0
 	longest := pullSeldom
 	if p := rp.liveOrigin(o); p != nil {
-		last[n] = ad{rp.links.linkTo(*p), 0, 0, ripe}
+		last[n] = offer{From: rp.links.linkTo(*p), Top: ripe}
 		n++
 		longest = pullEvery
 	}
 	if o.source != nil && rp.livePeer(o.source.peer.ID) != nil {
-		last[n] = ad{o.source, 0, 0, ripe}
+		last[n] = offer{From: o.source, Top: ripe}
 		n++
 	}
 	// Members of other zones may advertise a broadcast of which they have only a notice.
-	if p := rp.neighbor(); p != nil && r.tries%2 == 0 && rp.ask(o, rp.links.linkTo(*p), 0, ripe) {
-		r.retry = now.Add(r.patience(rp.links.timeout(), longest))
+	if p := rp.layout().Neighbor(rp.cfg.Rand); p != nil && tries%2 == 0 && rp.ask(o, rp.links.linkTo(*p), 0, ripe) {
+		r.retry = now.Add(r.pulls.Patience(rp.links.timeout(), longest))
 		return
 	}
-	for range r.adCount + n {
-		i := r.turn % (r.adCount + n)
-		r.turn++
-		a := last[max(i-r.adCount, 0)]
-		if i < r.adCount {
-			a = r.ads[i]
-		}
-		if to := min(ripe, a.top); rp.ask(o, a.from, max(a.floor, a.after), to) || rp.ask(o, a.from, a.floor, to) {
-			r.retry = now.Add(r.patience(rp.links.timeoutOf(a.from, wire.LaneSmall), longest))
+	for range len(r.sources.Offers()) + n {
+		a := r.sources.Next(last[:n])
+		if to := min(ripe, a.Top); rp.ask(o, a.From, max(a.Floor, a.After), to) || rp.ask(o, a.From, a.Floor, to) {
+			r.retry = now.Add(r.pulls.Patience(rp.links.timeoutOf(a.From, wire.LaneSmall), longest))
 			return
 		}
 	}
-	r.retry = now.Add(r.patience(rp.links.timeout(), longest))
-}
-
-// resize sets how many broadcasts the next pull may ask for. Answers have no acks and no window, so the asker must follow what
-// its link carries. It asks for half as many if most of the last answer is missing, and otherwise for twice as many. Random
-// loss of up to a third seldom takes most of an answer, or the pull itself several times in a row.
-func (r *repair) resize() {
-	switch {
-	case r.most == 0:
-		r.most = pullBroadcasts
-	case r.asked > r.brought:
-		r.most = max(r.most/2, pullLeast)
-	default:
-		r.most = min(2*r.most, pullBroadcasts)
-	}
-	r.asked, r.brought = 0, 0
+	r.retry = now.Add(r.pulls.Patience(rp.links.timeout(), longest))
 }
 
 // liveOrigin returns the member that has published the broadcasts of an origin; nil if it is not
@@ -235,19 +196,13 @@ func (rp *repairs) liveOrigin(o *origin) *effect.Contact {
 	return rp.livePeer(o.id)
 }
 
-// patience returns how long to wait for the answer to a pull: one round trip at first, so that
-// the next peer is asked soon, and longer after several pulls without any broadcast.
-func (r *repair) patience(timeout, longest time.Duration) time.Duration {
-	return congestion.Backoff{First: timeout, Max: longest}.After(r.tries - quickTries)
-}
-
 // ask sends a pull for the missing broadcasts in (after, to]. It returns false if there are none.
 func (rp *repairs) ask(o *origin, peer *link, after, to uint64) bool {
 	encoded := rp.runs[:0]
-	most := min(max(rp.cfg.Congestion.RepairWindow(rp.now, pullBroadcasts), pullFew), o.repair.most)
+	most := min(max(rp.cfg.Congestion.RepairWindow(rp.now, gap.PullMax), pullFew), o.repair.pulls.Limit())
 	last, runs, left := uint64(0), 0, uint64(most)
-	for at := max(o.base, after); runs < pullRuns && left > 0; {
-		hole, ok := o.nextHole(at, to)
+	for at := max(o.Base(), after); runs < pullRuns && left > 0; {
+		hole, ok := o.NextHole(at, to)
 		if !ok {
 			break
 		}
@@ -270,7 +225,7 @@ func (rp *repairs) ask(o *origin, peer *link, after, to uint64) bool {
 	rp.request = wire.Pull{Origin: o.id, Epoch: o.epoch, Runs: wire.NewRuns(encoded, 0)}
 	rp.links.tell(peer, &rp.request)
 	rp.stats.Pulls++
-	o.repair.asked = most - int(left)
+	o.repair.pulls.OnSent(most - int(left))
 	return true
 }
 
@@ -294,7 +249,7 @@ func (rp *repairs) tickChunks(now member.Time) {
 	rp.chunksDue = member.Never
 	for _, b := range rp.intake.partials {
 		if !b.parts.overtaken {
-			b.parts.until = rp.backlog.until
+			b.parts.until = rp.backlog.Until()
 		}
 		b.parts.due = max(b.parts.due, b.parts.until)
 		if r := b.origin.repair; r != nil {
@@ -314,13 +269,13 @@ func (rp *repairs) pullChunks(now member.Time, b *broadcast) {
 	p, o := b.parts, b.origin
 	sources := rp.sources[:0]
 	if r := o.repair; r != nil {
-		for _, a := range r.ads[:r.adCount] {
-			if a.top >= b.seq && a.floor < b.seq && a.from.peer.ID != o.id {
-				sources = append(sources, a.from)
+		for _, a := range r.sources.Offers() {
+			if a.Top >= b.seq && a.Floor < b.seq && a.From.peer.ID != o.id {
+				sources = append(sources, a.From)
 			}
 		}
 	}
-	if rp.cfg.Members.Count() > starMax {
+	if rp.cfg.Members.Count() > topology.StarMax {
 		rp.randomPeers(2)
 		for _, peer := range rp.picked {
 			sources = append(sources, rp.links.linkTo(peer))
@@ -338,23 +293,8 @@ func (rp *repairs) pullChunks(now member.Time, b *broadcast) {
 	if len(sources) == 0 {
 		return
 	}
-	encoded, last, left := rp.runs[:0], uint64(0), repairChunks
-	for i := 0; i < len(p.got) && left > 0; i++ {
-		if p.got[i] {
-			continue
-		}
-		end := i
-		for end < len(p.got) && !p.got[end] && left > 0 {
-			end++
-			left--
-		}
-		run := wire.Run{After: uint64(i), To: uint64(end)}
-		encoded, last = wire.AppendRun(encoded, last, run), run.To
-		i = end
-	}
-	rp.runs = encoded
-	p.asked = repairChunks - left
-	rp.request = wire.Pull{Origin: o.id, Epoch: o.epoch, Chunks: true, Seq: b.seq, Runs: wire.NewRuns(encoded, 0)}
+	rp.runs, p.asked = p.AppendMissing(rp.runs[:0], repairChunks)
+	rp.request = wire.Pull{Origin: o.id, Epoch: o.epoch, Chunks: true, Seq: b.seq, Runs: wire.NewRuns(rp.runs, 0)}
 	rp.links.tell(sources[p.turn%len(sources)], &rp.request)
 	p.turn++
 	rp.stats.Pulls++

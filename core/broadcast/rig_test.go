@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/congestion"
+	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -363,3 +364,6 @@ func (w *world) totals() (s Stats) {
 	}
 	return s
 }
+
+// scramble is one step of SplitMix64.
+func scramble(x uint64) uint64 { return draw.Mix(x + 0x9e3779b97f4a7c15) }

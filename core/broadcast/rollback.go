@@ -2,39 +2,11 @@ package broadcast
 
 import (
 	"bytes"
-	"cmp"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/congestion"
-	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
-
-// rollback finds out that this node uses numbers again, as after its machine was resumed from a memory snapshot. There are
-// two proofs: a digest lists a number that this node has not used, or a member refuses a recent message.
-//
-// The node then begins a new epoch, and skips a number there for each message in doubt. So members report them as missed. To send
-// them again could deliver one twice: it may have been on its way at the moment of the snapshot.
-type rollback struct {
-	proven  bool
-	fresh   uint64       // the last broadcast of this node that was new to some member
-	suspect uint64       // the first one that a member has refused, or that none has acknowledged; 0: there is none
-	listed  uint64       // the digest of some member has listed all broadcasts of this node up to this number
-	rest    effect.Timer // after a question
-}
-
-const rollbackRest = time.Second
-
-func (r *rollback) doubt(seq uint64) { r.suspect = min(cmp.Or(r.suspect, seq), seq) }
-
-// inDoubt returns how many of the broadcasts up to the last one members may have dropped as duplicates.
-func (r *rollback) inDoubt(last uint64) uint64 {
-	if r.suspect != 0 {
-		return last - min(r.fresh, r.suspect-1)
-	}
-	return last - r.fresh
-}
 
 // isReuse reports whether the number of a relay is that of another message, or of one that has expired. b is what is kept
 // under that number, or nil.
@@ -52,7 +24,7 @@ func isReuse(o *origin, b *broadcast, r *wire.Relay) bool {
 
 // onOwnAck takes the ack for a relay of a broadcast that this node has made in its present epoch.
 func (tr *tree) onOwnAck(now member.Time, l *link, p *piece, kind wire.AckKind) {
-	r, b := &tr.rollback, p.broadcast
+	b := p.broadcast
 	fresh := kind == wire.AckTaken || kind == wire.AckCounted
 	if p.tally != nil {
 		p.tally.acked = now
@@ -60,30 +32,21 @@ func (tr *tree) onOwnAck(now member.Time, l *link, p *piece, kind wire.AckKind) 
 			tr.cfg.Acked(now, l.peer.ID, b.seq, fresh)
 		}
 	}
-	if r.suspect == b.seq && !r.proven {
-		r.suspect = 0
-	}
-	switch {
-	case fresh:
-		r.fresh = max(r.fresh, b.seq)
-	case kind == wire.AckRefused && tr.isRecent(now, b):
-		r.proven = true
-		r.doubt(b.seq)
-	case b.seq > r.fresh && !r.rest.Running(now):
+	if tr.rollback.OnAck(now, b.seq, kind, tr.isRecent(now, b)) {
 		tr.askForDigest(now, l)
 	}
 }
 
 // askForDigest asks a peer which broadcasts of this node it has heard.
 func (tr *tree) askForDigest(now member.Time, l *link) {
-	tr.rollback.rest.Start(now, rollbackRest)
+	tr.rollback.OnAsked(now)
 	unused := wire.AppendRun(nil, 0, wire.Run{After: wire.SeqMax - 1, To: wire.SeqMax}) // so the answer is only a digest
 	tr.links.tell(l, &wire.Pull{Origin: tr.cfg.ID, Epoch: tr.cfg.Epoch, Runs: wire.NewRuns(unused, 0)})
 }
 
 // AskForDigests asks a few members which broadcasts of this node they have heard, at most once a second.
 func (m *Machine) AskForDigests(now member.Time) {
-	if m.rollback.rest.Running(now) {
+	if !m.rollback.MayAsk(now) {
 		return
 	}
 	m.now = now
@@ -96,7 +59,7 @@ func (m *Machine) AskForDigests(now member.Time) {
 // does not count members that get the broadcast by repair, so only digests show that such a member has it.
 func (m *Machine) Unlisted(seq uint64) bool {
 	o := m.heard.index[m.cfg.ID]
-	return o != nil && seq > max(m.rollback.listed, o.floor)
+	return o != nil && seq > max(m.rollback.Listed(), o.floor)
 }
 
 // isRecent reports whether a broadcast cannot have expired at any member, also if clocks run at different rates.
@@ -107,14 +70,14 @@ func (s *common) isRecent(now member.Time, b *broadcast) bool {
 // CheckNumbers sends the first message that nobody has acknowledged to a member that answers again. The first
 // datagrams of a resumed machine are dropped as replays, and no member would pull a number that it has.
 func (m *Machine) CheckNumbers(now member.Time, id member.NodeID) {
-	r := &m.rollback
-	if r.suspect == 0 || r.proven {
+	suspect, ok := m.rollback.Suspect()
+	if !ok {
 		return
 	}
 	m.now = now
-	b, peer := m.window.find(m.heard.originOf(now, m.cfg.ID, m.cfg.Epoch), r.suspect), m.livePeer(id)
+	b, peer := m.window.find(m.heard.originOf(now, m.cfg.ID, m.cfg.Epoch), suspect), m.livePeer(id)
 	if b == nil || !m.isRecent(now, b) {
-		r.suspect = 0
+		m.rollback.DropSuspect()
 		return
 	}
 	chunk := small
@@ -132,7 +95,8 @@ func (m *Machine) CheckNumbers(now member.Time, id member.NodeID) {
 
 // skip leaves out the first numbers of a new epoch, and tells the members that nobody keeps them.
 func (m *Machine) skip(now member.Time, count uint64) {
-	m.seq, m.rollback.fresh = count, count
+	m.seq = count
+	m.rollback.Exempt(count)
 	o := m.heard.originOf(now, m.cfg.ID, m.cfg.Epoch)
 	o.startWith(&wire.HeardEntry{Base: count}, now)
 	o.newsUntil = now.Add(newsMin)
@@ -140,7 +104,7 @@ func (m *Machine) skip(now member.Time, count uint64) {
 }
 
 // RolledBack reports whether a member has heard a message of this node's present epoch that this machine has not made.
-func (m *Machine) RolledBack() bool { return m.rollback.proven }
+func (m *Machine) RolledBack() bool { return m.rollback.Proven() }
 
 // Last returns the number of the last broadcast of this node.
 func (m *Machine) Last() uint64 { return m.seq }

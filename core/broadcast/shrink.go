@@ -1,6 +1,8 @@
 package broadcast
 
 import (
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -9,7 +11,7 @@ import (
 // broadcast rarely. This file frees both when no broadcast is kept any more.
 
 // unusedKeep is how many links and origins may stay all the same. In a small cluster, the next broadcast needs each link.
-const unusedKeep = starMax
+const unusedKeep = topology.StarMax
 
 // shrink frees what only the broadcasts in the window have needed.
 func (m *Machine) shrink() {
@@ -19,7 +21,7 @@ func (m *Machine) shrink() {
 	}
 	if len(m.links.all) > unusedKeep {
 		m.links.dropUnused()
-		m.zones.plans = nil
+		m.shape.DropPlans()
 		for _, o := range m.heard.origins {
 			o.source = nil
 		}
@@ -66,8 +68,8 @@ func (h *heard) dropQuiet() {
 		switch {
 		case index[o.id] != o: // a past
 			h.origins = append(h.origins, o)
-		case o.id != h.cfg.ID && o.complete():
-			h.quiet[o.id] = quietOrigin{o.epoch, o.base, o.orderedSeen}
+		case o.id != h.cfg.ID && o.Complete():
+			h.quiet[o.id] = quietOrigin{o.epoch, o.Base(), o.orderedSeen}
 		default:
 			h.origins, h.index[o.id] = append(h.origins, o), o
 		}
@@ -78,7 +80,7 @@ func (h *heard) dropQuiet() {
 func (h *heard) indexed(id member.NodeID) *origin {
 	if q, found := h.quiet[id]; found {
 		delete(h.quiet, id)
-		o := h.take(life{q.epoch, id})
+		o := h.take(dedup.Life{Epoch: q.epoch, ID: id})
 		o.startWith(&wire.HeardEntry{Base: q.last}, 0)
 		o.orderedSeen, h.index[id] = q.orderedSeen, o
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -70,8 +71,8 @@ func TestAQuietWriterGoesOnFromItsLastNumber(t *testing.T) {
 	w.runFor(time.Second)
 	w.checkEverybody(0, last)
 	for i, n := range w.nodes {
-		if o := n.heard.index[idOf(0)]; o.base != last || n.stats.Pulls > 0 {
-			t.Errorf("node %d is at number %d of %d, after %d pulls", i, o.base, last, n.stats.Pulls)
+		if o := n.heard.index[idOf(0)]; o.Base() != last || n.stats.Pulls > 0 {
+			t.Errorf("node %d is at number %d of %d, after %d pulls", i, o.Base(), last, n.stats.Pulls)
 		}
 	}
 }
@@ -83,7 +84,7 @@ func TestAQuietWriterThatRestartsOrIsForgottenBecomesAPast(t *testing.T) {
 	h.forget(w.now, idOf(2))
 	for _, i := range []int{1, 2} {
 		_, quiet := h.quiet[idOf(i)]
-		if o := h.pasts[life{1, idOf(i)}]; quiet || o == nil || !o.has(1) || o.has(2) || !o.orderedSeen {
+		if o := h.pasts[dedup.Life{Epoch: 1, ID: idOf(i)}]; quiet || o == nil || !o.Has(1) || o.Has(2) || !o.orderedSeen {
 			t.Errorf("node %d: quiet = %t, and its past is %+v", i, quiet, o)
 		}
 	}

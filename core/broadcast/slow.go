@@ -3,6 +3,7 @@ package broadcast
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/pacing"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -11,36 +12,8 @@ import (
 // A timeout cannot tell that early, since it has to allow for this node's own uplink. A comparison with the other
 // peers can.
 
-const (
-	// A peer is slow if a chunk takes slowTimes as long to it as to the others, and at least slowMin.
-	slowTimes = 3
-	slowMin   = 400 * time.Millisecond
-	// coldTrips is how many round trips a chunk may take on a wide link: three for a new connection, and the rest for TCP's slow start.
-	coldTrips = 8
-	// slowMemory is how long a slow peer is spared from passing chunks on.
-	slowMemory = time.Minute
-)
-
-// pace is how quickly chunks are acknowledged, over all peers.
-type pace struct {
-	last member.Time // of the last ack
-	mean time.Duration
-}
-
-func (pc *pace) acked(now member.Time, elapsed time.Duration) {
-	if pc.last == 0 {
-		pc.mean = elapsed
-	}
-	pc.last, pc.mean = now, pc.mean+(min(elapsed, pc.limit())-pc.mean)/8
-}
-
-// limit returns from which time to its ack a chunk shows that the peer is slow.
-func (pc *pace) limit() time.Duration { return max(slowTimes*pc.mean, slowMin) }
-
-// isSlow reports whether an ack took much longer than the others, and than the length of its route explains.
-func (pc *pace) isSlow(elapsed, roundTrip time.Duration) bool {
-	return elapsed >= max(pc.limit(), coldTrips*roundTrip)
-}
+// slowMemory is how long a slow peer is spared from passing chunks on.
+const slowMemory = time.Minute
 
 // holdsUp reports whether others wait for a piece, since its receiver has to pass it on.
 func (p *piece) holdsUp() bool {
@@ -49,7 +22,7 @@ func (p *piece) holdsUp() bool {
 
 // relieve gives the spans of a peer's chunks to others, if one of the chunks shows the peer to be slow.
 func (tr *tree) relieve(now member.Time, l *link, p *piece) {
-	if !p.holdsUp() || now.Sub(p.sent) < tr.links.pace.limit() || (tr.isBacklogged() && !l.isNarrow(now)) {
+	if !p.holdsUp() || now.Sub(p.sent) < tr.links.pace.Limit() || (tr.isBacklogged() && !l.isNarrow(now)) {
 		return
 	}
 	if now >= l.slowUntil && tr.manyAreSlow(now) {
@@ -83,7 +56,7 @@ func (tr *tree) manyAreSlow(now member.Time) bool {
 func (tr *tree) dropLate(now member.Time, l *link) {
 	lane, patience := &l.lanes[wire.LaneBulk], tr.cfg.Timing.Window
 	if tr.cfg.Superseded != nil && lane.waiting() > 0 && lane.slow {
-		patience = slowMin
+		patience = pacing.SlowMin
 	}
 	blocks := tr.holdsPublisher(now, l)
 	if blocks {

@@ -3,6 +3,8 @@ package broadcast
 import (
 	"math/bits"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
 )
 
 // Stats has counters since the start, and gauges. Bytes are those of whole messages on the wire,
@@ -71,39 +73,11 @@ func (h *Histogram) Add(d time.Duration, times int) {
 	h.Sum += d * time.Duration(times)
 }
 
-// drop is a reason why something that a peer has sent was not used.
-type drop uint8
-
-const (
-	dropUnknownOrigin drop = iota
-	dropOtherEpoch
-	dropSize
-	dropWindow
-	dropContent
-	dropQueries
-	dropAnswer
-	dropPull
-	dropBaseline
-	dropEnd
-)
-
-var dropNames = [...]string{
-	dropUnknownOrigin: "event_unknown_origin", // the origin's record is not here
-	dropOtherEpoch:    "event_other_life",     // of another epoch than that in the origin's record
-	dropSize:          "event_size",           // larger than this node accepts, or chunks that contradict each other
-	dropWindow:        "event_window",         // too far ahead, or no room for one more unfinished broadcast
-	dropContent:       "event_content",        // chunks that make no valid content
-	dropQueries:       "event_queries",        // a query that can no longer be answered, since too many came after it
-	dropAnswer:        "event_answer",         // to no query of this node, or more than it accepts
-	dropPull:          "event_pull",           // a peer asked for more than it is given at once
-	dropBaseline:      "event_baseline",       // from a node at which this one does not join
-}
-
 // Drops calls visit for each reason with the number of drops, in a fixed order. The reasons are
 // labels of the metrics.
 func (m *Machine) Drops(visit func(reason string, count uint64)) {
-	for i, name := range dropNames {
-		visit(name, m.drops[i])
+	for reason, count := range m.drops {
+		visit(drop.Reason(reason).String(), count)
 	}
 }
 
@@ -121,7 +95,7 @@ func (m *Machine) Stats() Stats {
 	s.Window, s.WindowBytes = m.window.count, m.window.bytes
 	s.InFlight, s.Origins = m.receipts.own.count, len(m.heard.origins)
 	for _, o := range m.heard.origins {
-		s.Ahead += 8 * len(o.above)
+		s.Ahead += o.BitmapBytes()
 	}
 	return s
 }

@@ -3,6 +3,7 @@ package broadcast
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/pacing"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -11,9 +12,9 @@ import (
 // Timeouts for acks on streams. They are long, since a connection may have to be opened, a
 // lost segment repeated, or a megabyte sent first.
 const (
-	bulkTimeoutMin   = 500 * time.Millisecond
+	bulkTimeoutMin   = pacing.TimeoutMin
 	bulkTimeoutStart = 2 * time.Second
-	bulkTimeoutMax   = 10 * time.Second
+	bulkTimeoutMax   = pacing.TimeoutMax
 	// timeoutMax bounds the timeouts on datagrams. A pause of this node makes round trips look
 	// longer than they are.
 	timeoutMax = 3 * time.Second
@@ -105,7 +106,7 @@ func (ls *links) setDue(lane *lane, p *piece, due member.Time) {
 func (ls *links) await(now member.Time, l *link, which wire.Lane, p *piece) {
 	due := p.sent.Add(ls.patience(l, which, p))
 	if which == wire.LaneBulk && p.holdsUp() { // see relieve
-		due = min(due, max(p.sent.Add(ls.pace.limit()), now.Add(slowMin/4)))
+		due = min(due, max(p.sent.Add(ls.pace.Limit()), now.Add(pacing.SlowMin/4)))
 	}
 	if which != wire.LaneBulk {
 		due = ls.nextLook(now, due)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/direct"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
@@ -120,7 +122,7 @@ func (ts *turns) origins(now member.Time) int {
 
 // pool returns how many bytes all links together may have under way.
 func (ts *turns) pool(now member.Time, origins int) int {
-	peers := fanout(ts.others(), 0, leavesMax)
+	peers := topology.OriginFanout(ts.others())
 	return peers * ts.cfg.Congestion.Window(now, smallWindow) * smallestWindows / min(origins, originsMax)
 }
 
@@ -195,7 +197,7 @@ func (p *piece) sizeMax() int {
 	case p.kind == relayPiece:
 		return relayOverhead + p.broadcast.size
 	case p.kind == directPiece:
-		return directOverhead + len(p.delivery.content)
+		return direct.Overhead + p.delivery.Size()
 	}
 	return wire.Size(answerOverhead + len(p.body))
 }

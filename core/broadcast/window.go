@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/pacing"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -22,7 +24,7 @@ type broadcast struct {
 	parts   *parts      // the chunks; nil if the broadcast is complete
 	born    member.Time // when it was published, by the age in its relay
 	handed  member.Time // when this node gave its last chunk to a helper; 0 if it has not (tree)
-	offset  uint32      // owed.total with it, if it is of this node (window)
+	offset  uint32      // its place in the send buffer, if it is of this node (window)
 	hops    uint8       // how many times it was sent on the way to this node; 0 for one of this node
 
 	takesTurns bool // a message of this node whose publisher could wait; see [turns]
@@ -70,7 +72,7 @@ type servedSpan struct {
 }
 
 // small stands for the chunk number of a broadcast that is not cut into chunks.
-const small = -1
+const small = topology.NoChunk
 
 // window holds the broadcasts that are kept for repair, and chooses those that have to make room for
 // others.
@@ -83,7 +85,7 @@ type window struct {
 	bytes   int
 	free    []*broadcast
 	awaited effect.Timer // nothing expires while it runs; see retention.go
-	owed    owed
+	owed    pacing.SendBuffer
 }
 
 // queue holds broadcasts in the order in which they came, from head on. Broadcasts that are no
@@ -131,7 +133,7 @@ func (w *window) remove(b *broadcast) {
 	w.count--
 	o.unlink(b)
 	if w.isOwn(b) {
-		w.owed.remove(b.seq)
+		w.owed.Remove(b.seq)
 	}
 	held := broadcastCost
 	if b.parts == nil {
@@ -283,7 +285,7 @@ func (w *window) expired(now member.Time) *broadcast {
 
 // due returns when the next broadcast expires.
 func (w *window) due() member.Time {
-	at := w.owed.deadline()
+	at := w.owed.Deadline()
 	for _, q := range [...]*queue{&w.own, &w.others} {
 		if b := w.front(q); b != nil {
 			at = min(at, w.expiry(b.born))

@@ -1,0 +1,85 @@
+package direct
+
+import (
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+// pair is a sender with one outbox, and the receiver of that outbox.
+type pair struct {
+	sender    Sender
+	out       Outbox
+	receiver  Receiver
+	delivered int
+}
+
+func newPair() *pair {
+	return &pair{sender: NewSender(Limits{Datagram: 1200, Count: 2, Bytes: 1 << 20}), receiver: NewReceiver(1<<20, 1<<20, new(drop.Counts))}
+}
+
+func (p *pair) start(size int) *Delivery {
+	m := p.sender.NewMessage(1, make([]byte, size))
+	p.sender.Start(&p.out, m)
+	return p.out.Find(m.Seq())
+}
+
+func (p *pair) next(d *Delivery) wire.Direct { return p.out.Piece(d, d.TakePiece(), 0) }
+
+func (p *pair) receive(piece wire.Direct) wire.AckKind {
+	content, ack, _ := p.receiver.Take(1, member.NodeID{1}, &piece)
+	if content != nil {
+		p.delivered++
+	}
+	return ack
+}
+
+func TestRepeatedPiecesDeliverAMessageOnce(t *testing.T) {
+	for _, size := range []int{10, 5000, 20 * wire.ChunkSize} {
+		p := newPair()
+		d, outcome, sent := p.start(size), Pending, 0
+		for ; p.out.Ready(d.Lane()) == d; sent++ {
+			piece := p.next(d)
+			outcome = p.out.OnAck(d, p.receive(piece))
+			p.receive(piece)
+		}
+		if outcome != Delivered || p.delivered != 1 || sent != wire.Chunks(size) {
+			t.Fatalf("%d bytes: outcome %d, %d deliveries, %d pieces", size, outcome, p.delivered, sent)
+		}
+		p.sender.Finish(&p.out, d)
+		if !p.out.Empty() || p.sender.Bytes() != 0 {
+			t.Fatalf("%d bytes are left", p.sender.Bytes())
+		}
+	}
+}
+
+func TestOnlyAFewChunksAreSentBeforeTheFirstAck(t *testing.T) {
+	p := newPair()
+	d, sent := p.start(1<<20), 0
+	for ; p.out.Ready(wire.LaneBulk) == d; sent++ {
+		d.TakePiece()
+	}
+	if sent != chunksAsked {
+		t.Fatalf("%d chunks were sent", sent)
+	}
+}
+
+func TestAFullOutboxBlocksNoOtherMember(t *testing.T) {
+	p := newPair()
+	p.start(10)
+	p.start(10)
+	if p.sender.Admits(&p.out, 10) || !p.sender.Admits(new(Outbox), 10) {
+		t.Fatal("only the empty outbox should have room")
+	}
+}
+
+func TestAnotherMessageUnderAKnownNumberIsRejected(t *testing.T) {
+	p, restored := newPair(), newPair()
+	p.receive(p.next(p.start(10)))
+	d := restored.start(11)
+	if got := restored.out.OnAck(d, p.receive(restored.next(d))); got != Reused || p.delivered != 1 {
+		t.Fatalf("outcome %d, %d deliveries", got, p.delivered)
+	}
+}
