@@ -13,12 +13,12 @@ const narrowAfter = 2 * time.Second
 
 // onChunkAcked samples the delivery rate since the oldest message that is still spreading was published.
 func (rc *receipts) onChunkAcked(now member.Time, p *piece) {
-	if p.kind != relayPiece || p.passesOn() || len(rc.spreading) == 0 {
+	if p.Item.kind != relayPiece || p.Item.passesOn() || len(rc.spreading) == 0 {
 		return
 	}
 	a, oldest := &rc.allowance, rc.spreading[0]
 	took := max(now.Sub(oldest.published), time.Millisecond)
-	a.OnAck(now, int(p.bytes), oldest.ackedBefore, took, rc.others())
+	a.OnAck(now, p.Bytes(), oldest.ackedBefore, took, rc.others())
 	if rc.tookLong(took) {
 		a.OnNarrow(now)
 		rc.window.owed.OnOverload(now)

@@ -15,12 +15,12 @@ func TestALaneFreesTheBufferOfABurstBeforeTheWindowExpires(t *testing.T) {
 	n := w.nodes[0]
 	lane := &n.links.byID[idOf(1)].lanes[wire.LaneSmall]
 	w.runFor(500 * time.Millisecond)
-	if lane.open() > 0 || len(lane.pieces) <= piecesKeep {
-		t.Fatalf("right after the burst: %d open pieces in %d places", lane.open(), len(lane.pieces))
+	if lane.Len() > 0 || lane.Cap() <= piecesKeep {
+		t.Fatalf("right after the burst: %d open pieces in %d places", lane.Len(), lane.Cap())
 	}
 	w.runFor(2 * time.Second)
 	n.Tick(w.now) // as the core does for each probe
-	if len(lane.pieces) > 0 {
-		t.Errorf("%d places are kept", len(lane.pieces))
+	if lane.Cap() > 0 {
+		t.Errorf("%d places are kept", lane.Cap())
 	}
 }

@@ -3,6 +3,7 @@ package broadcast
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/reliable"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -12,16 +13,16 @@ import (
 // asked others for them, would fill the link with copies. This file has what keeps each side from that.
 
 // chunks returns how many chunks a bulk lane has that are not acknowledged.
-func (l *lane) chunks() int { return wire.Chunks(l.inFlight) + l.waiting() }
+func (l *lane) chunks() int { return wire.Chunks(l.InFlight()) + l.Waiting() }
 
 // full reports whether another chunk on a bulk lane would have to wait for an ack.
-func (l *lane) full() bool { return l.inFlight+l.waiting()*wire.ChunkSize >= l.congestion.Size() }
+func (l *lane) full() bool { return l.InFlight()+l.Waiting()*wire.ChunkSize >= l.congestion.Size() }
 
 // delay returns how long acks take on a lane, or how long the oldest piece has waited for one, if that is longer.
 func (l *lane) delay(now member.Time) time.Duration {
-	for n := l.first; n != l.unsent; n++ {
-		if p := l.at(n); p.state == sent {
-			return max(l.rtt.Mean, now.Sub(p.first))
+	for _, p := range l.Sent() {
+		if p.State() == reliable.Sent {
+			return max(l.rtt.Mean, now.Sub(p.FirstSent()))
 		}
 	}
 	return l.rtt.Mean
@@ -30,10 +31,10 @@ func (l *lane) delay(now member.Time) time.Duration {
 // queuedUntil returns until when an overdue piece on a stream counts as waiting for the link. It does
 // so while the peer acknowledges the pieces before it.
 func (l *lane) queuedUntil(p *piece, timeout time.Duration) member.Time {
-	if l.latest > p.sent { // a later piece has arrived, so this one or its ack is lost
+	if l.NewestAcked() > p.LastSent() { // a later piece has arrived, so this one or its ack is lost
 		return 0
 	}
-	return l.answered.Add(timeout)
+	return l.LastAck().Add(timeout)
 }
 
 // isBacklogged reports whether a queue before all peers explains why the chunks of messages are late.
@@ -50,7 +51,7 @@ func (s *common) noteChunk(now member.Time) {
 
 // mayHold reports whether an overdue chunk may still be in its stream: no later one has arrived, and the stream has not stood still for too long.
 func (l *lane) mayHold(now member.Time, p *piece, patience time.Duration) bool {
-	return l.latest <= p.first && now.Sub(max(l.answered, p.sent)) < patience
+	return l.NewestAcked() <= p.FirstSent() && now.Sub(max(l.LastAck(), p.LastSent())) < patience
 }
 
 // Backlogged reports whether a burst of chunks for this node is arriving. Broadcasts of one chunk are no burst.

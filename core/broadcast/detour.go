@@ -15,13 +15,13 @@ import (
 const detourLook = 100 * time.Millisecond
 
 // backedUp reports whether more is under way on a lane than a lost ack explains.
-func (ls *links) backedUp(lane *lane) bool { return lane.inFlight > 2*ls.cfg.PayloadMax }
+func (ls *links) backedUp(lane *lane) bool { return lane.InFlight() > 2*ls.cfg.PayloadMax }
 
 // awaitDetour goes on waiting for the ack of a piece that is probably still in a stream, and reports whether it does.
 func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece) bool {
 	control, lane := tr.cfg.Congestion, &l.lanes[which]
-	overtaken := lane.latest > p.sent
-	if overtaken || !control.Detoured(l.peer.ID, p.sent) || tr.livePeer(l.peer.ID) == nil {
+	overtaken := lane.NewestAcked() > p.LastSent()
+	if overtaken || !control.Detoured(l.peer.ID, p.LastSent()) || tr.livePeer(l.peer.ID) == nil {
 		return false
 	}
 	if which == wire.LaneBulk {
@@ -30,14 +30,14 @@ func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece)
 	var until member.Time
 	switch {
 	case control.State(now) >= congestion.Congested:
-		until = max(lane.answered, p.sent).Add(bulkTimeoutMax)
+		until = max(lane.LastAck(), p.LastSent()).Add(bulkTimeoutMax)
 	case tr.links.backedUp(lane):
-		until = max(lane.answered, p.first).Add(bulkTimeoutStart)
+		until = max(lane.LastAck(), p.FirstSent()).Add(bulkTimeoutStart)
 	}
 	if now >= until {
 		return false
 	}
-	if waited := now.Sub(p.first); now >= tr.links.detoursJudged.Add(detourLook) && waited >= tr.links.detourLimit(l) {
+	if waited := now.Sub(p.FirstSent()); now >= tr.links.detoursJudged.Add(detourLook) && waited >= tr.links.detourLimit(l) {
 		tr.links.detoursJudged = now
 		if tr.links.mostDetoursAreLate(now) {
 			control.OnDetourBacklog(now, waited)
@@ -51,10 +51,10 @@ func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece)
 // something later shows that.
 func (tr *tree) awaitChunkAck(now member.Time, l *link, p *piece) bool {
 	lane := &l.lanes[wire.LaneBulk]
-	overtaken := tr.cfg.Congestion.Overtaken(p.sent) && !tr.isBacklogged()
+	overtaken := tr.cfg.Congestion.Overtaken(p.LastSent()) && !tr.isBacklogged()
 	waits := !tr.cfg.Batched && !overtaken && lane.mayHold(now, p, pauseWindows*tr.cfg.Timing.Window)
 	if waits {
-		tr.links.window.onAwaited(now, l, p.broadcast)
+		tr.links.window.onAwaited(now, l, p.Item.broadcast)
 		tr.links.setDue(lane, p, now.Add(bulkTimeoutMin))
 	}
 	return waits
@@ -70,12 +70,12 @@ func (ls *links) mostDetoursAreLate(now member.Time) bool {
 	late, all, hears := 0, 0, false
 	for _, l := range ls.all {
 		lane := &l.lanes[wire.LaneSmall]
-		if lane.inFlight == 0 && now.Sub(lane.answered) >= bulkTimeoutStart {
+		if lane.InFlight() == 0 && now.Sub(lane.LastAck()) >= bulkTimeoutStart {
 			continue
 		}
 		all++
 		oldest := now.Add(-lane.delay(now))
-		stuck := lane.latest <= oldest && now.Sub(oldest) >= ls.detourLimit(l)
+		stuck := lane.NewestAcked() <= oldest && now.Sub(oldest) >= ls.detourLimit(l)
 		if stuck && ls.backedUp(lane) && ls.cfg.Congestion.Detoured(l.peer.ID, oldest) {
 			late++
 			hears = hears || now.Sub(l.heard) < bulkTimeoutMin

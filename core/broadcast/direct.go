@@ -184,16 +184,16 @@ func (l *link) feed() (fed bool) {
 	}
 	for which := range wire.LaneEnd {
 		lane := &l.lanes[which]
-		for lane.waiting() < feedMax {
+		for lane.Waiting() < feedMax {
 			d := l.out.Ready(which)
 			if d == nil {
 				break
 			}
-			p := lane.add()
+			p := lane.Add()
 			if p == nil {
 				break
 			}
-			p.kind, p.delivery, p.chunk = directPiece, d, int32(d.TakePiece())
+			p.Item = cargo{kind: directPiece, delivery: d, chunk: int32(d.TakePiece())}
 			fed = true
 		}
 	}
@@ -231,9 +231,9 @@ func (ds *directs) finish(l *link, d *direct.Delivery) {
 		return
 	}
 	lane := &l.lanes[d.Lane()]
-	for n := lane.first; n != lane.next; n++ {
-		if p := lane.at(n); p.delivery == d {
-			lane.close(p)
+	for _, p := range lane.All() {
+		if p.Item.delivery == d {
+			lane.Close(p)
 		}
 	}
 }
@@ -244,7 +244,7 @@ func (ds *directs) Gone(now member.Time, id member.NodeID) {
 	if l := ds.links.byID[id]; l != nil {
 		ds.undeliverable(l)
 		for i := range l.lanes {
-			l.lanes[i].trim()
+			l.lanes[i].Trim()
 		}
 	}
 }

@@ -113,8 +113,8 @@ func checkEmpty(t *testing.T, n *node) {
 			t.Errorf("message %d is under way", l.out.Oldest().Seq())
 		}
 		for i := range l.lanes {
-			if lane := &l.lanes[i]; lane.open() != 0 || lane.inFlight != 0 {
-				t.Errorf("lane %d has %d pieces, %d bytes in flight", i, lane.open(), lane.inFlight)
+			if lane := &l.lanes[i]; lane.Len() != 0 || lane.InFlight() != 0 {
+				t.Errorf("lane %d has %d pieces, %d bytes in flight", i, lane.Len(), lane.InFlight())
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/gap"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/reliable"
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
@@ -112,8 +113,8 @@ func (n *node) checkInvariants(t *testing.T) {
 	}
 	for _, l := range n.links.all {
 		for i := range l.lanes {
-			if l.lanes[i].open() > piecesMax || l.lanes[i].inFlight < 0 {
-				t.Fatalf("node %d: lane %d with %d open, %d in flight", n.n, i, l.lanes[i].open(), l.lanes[i].inFlight)
+			if l.lanes[i].Len() > reliable.LenMax || l.lanes[i].InFlight() < 0 {
+				t.Fatalf("node %d: lane %d with %d open, %d in flight", n.n, i, l.lanes[i].Len(), l.lanes[i].InFlight())
 			}
 		}
 	}
@@ -573,7 +574,7 @@ func TestAFullLaneShedsReportsFirst(t *testing.T) {
 	w.publish(0, "payload", false)
 	w.runFor(time.Second)
 	p := push{broadcast: n.window.find(n.heard.index[n.id], 1), chunk: small, tally: &tally{open: 1, prompt: 1}}
-	for range piecesMax {
+	for range reliable.LenMax {
 		if !n.tree.push(w.now, l, p, true, wire.Span{After: 1, To: 2}) {
 			t.Fatal("the lane was full too early")
 		}
@@ -581,15 +582,12 @@ func TestAFullLaneShedsReportsFirst(t *testing.T) {
 	if n.tree.push(w.now, l, p, true, wire.Span{}) || n.Stats().Lazy != 1 || !l.busy(w.now, small) {
 		t.Fatal("a lane full of queued relays accepted another one")
 	}
-	for i := lane.first; i != lane.next; i++ {
-		lane.at(i).state = entrusted
-	}
-	lane.unsent = lane.next
+	lane.Send(lane.Waiting(), smallWindow, func(_ wire.Number, p *piece) { lane.Entrust(p) })
 	if l.busy(w.now, small) || !n.tree.push(w.now, l, p, false, wire.Span{}) || n.Stats().Lazy != 1 {
 		t.Error("a relay was refused because the lane is waiting for late reports")
 	}
-	if lane.open() != piecesMax || p.tally.open != 1+piecesMax {
-		t.Errorf("%d open, %d in the tally", lane.open(), p.tally.open)
+	if lane.Len() != reliable.LenMax || p.tally.open != 1+reliable.LenMax {
+		t.Errorf("%d open, %d in the tally", lane.Len(), p.tally.open)
 	}
 }
 

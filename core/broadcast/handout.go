@@ -89,17 +89,20 @@ func (tr *tree) fairHelper(now member.Time, p push, helpers []int) *link {
 
 // settle takes note that a piece was acknowledged or is overdue.
 func (hs *handouts) settle(now member.Time, p *piece, roundTrip time.Duration) {
-	if p.turn == 0 {
+	if p.Item.turn == 0 {
 		return
 	}
-	hs.window.Settle(p.turn, now.Sub(p.first), roundTrip, len(hs.waiting) > 0)
-	p.turn = 0
+	hs.window.Settle(p.Item.turn, now.Sub(p.FirstSent()), roundTrip, len(hs.waiting) > 0)
+	p.Item.turn = 0
 }
 
 // settleLane settles the handouts on a lane whose peer is late, also those that wait behind others.
 func (hs *handouts) settleLane(now member.Time, l *lane, roundTrip time.Duration) {
-	for n := l.first; n != l.next && hs.window.InFlight() != 0; n++ {
-		hs.settle(now, l.at(n), roundTrip)
+	for _, p := range l.All() {
+		if hs.window.InFlight() == 0 {
+			return
+		}
+		hs.settle(now, p, roundTrip)
 	}
 }
 

@@ -45,10 +45,10 @@ func (n *node) queuedFor() (bytes int) {
 	seen := map[*broadcast]bool{}
 	for _, l := range n.links.all {
 		lane := &l.lanes[wire.LaneBulk]
-		for i := lane.first; i != lane.next; i++ {
-			if p := lane.at(i); p.broadcast != nil && !seen[p.broadcast] {
-				seen[p.broadcast] = true
-				bytes += p.broadcast.size
+		for _, p := range lane.All() {
+			if p.Item.broadcast != nil && !seen[p.Item.broadcast] {
+				seen[p.Item.broadcast] = true
+				bytes += p.Item.broadcast.size
 			}
 		}
 	}

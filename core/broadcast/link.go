@@ -7,6 +7,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/dedup"
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/direct"
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/pacing"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/reliable"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -81,7 +82,7 @@ type relayed struct {
 
 // add notes the number of a relay, and reports whether that is certainly its first copy.
 func (r *relayed) add(n wire.Number) (first bool) {
-	if r.newest-n >= piecesMax { // it is newer, or of a new lane
+	if r.newest-n >= reliable.LenMax { // it is newer, or of a new lane
 		r.newest, r.missing = n, ^(^r.missing << (n - r.newest))
 	}
 	bit := uint64(1) << (r.newest - n)
@@ -114,7 +115,7 @@ func laneFor(bulk bool) wire.Lane {
 // the peer is slow or silent, or has a long queue.
 func (l *link) busy(now member.Time, chunk int) bool {
 	lane := &l.lanes[laneFor(chunk != small)]
-	return chunk != small && now < l.slowUntil || lane.silent || lane.waiting() >= busyQueue || lane.open() == piecesMax && lane.at(lane.first).state != entrusted
+	return chunk != small && now < l.slowUntil || lane.silent || lane.Waiting() >= busyQueue || lane.Len() == reliable.LenMax && lane.Oldest().State() != reliable.Entrusted
 }
 
 // load says how long a broadcast or chunk would wait for this peer, in an order only: 0 is best.
@@ -122,11 +123,11 @@ func (l *link) load(now member.Time, chunk int) int {
 	lane := &l.lanes[wire.LaneBulk]
 	switch {
 	case l.busy(now, chunk):
-		return 3 * piecesMax // more than that of any full lane
+		return 3 * reliable.LenMax // more than that of any full lane
 	case chunk == small:
 		return 0
 	case lane.full():
-		return piecesMax + lane.chunks()
+		return reliable.LenMax + lane.chunks()
 	}
 	return lane.chunks()
 }
@@ -138,7 +139,7 @@ const busyQueue = 512
 // idle reports whether the link can be dropped, since nothing waits on it or is under way.
 func (l *link) idle() bool {
 	for i := range l.lanes {
-		if l.lanes[i].open() > 0 {
+		if l.lanes[i].Len() > 0 {
 			return false
 		}
 	}
@@ -151,9 +152,8 @@ func (ls *links) linkTo(p effect.Contact) *link {
 	if !ok {
 		l = &link{peer: p, checked: ls.cfg.Members.Version()}
 		for i := range l.lanes {
-			lane := &l.lanes[i]
-			lane.first = wire.Number(ls.cfg.Rand.Uint32()) // so that an ack for an earlier process matches no piece
-			lane.unsent, lane.next, lane.due = lane.first, lane.first, member.Never
+			first := wire.Number(ls.cfg.Rand.Uint32()) // so that an ack for an earlier process matches no piece
+			l.lanes[i].Queue = reliable.New[cargo](first)
 		}
 		if ls.byID == nil {
 			ls.byID = make(map[member.NodeID]*link)
@@ -201,7 +201,7 @@ func (ls *links) ack(l *link, lane wire.Lane, n wire.Number, kind wire.AckKind) 
 	}
 	if i := len(l.acks) - 1; i >= 0 {
 		last := &l.acks[i]
-		if last.lane == lane && last.Kind == kind && last.First+wire.Number(last.Length) == n && last.Length < runMax {
+		if last.lane == lane && last.Kind == kind && last.First+wire.Number(last.Length) == n && last.Length < reliable.RunMax {
 			last.Length++
 			ls.wake(l, delay)
 			return
@@ -210,9 +210,6 @@ func (ls *links) ack(l *link, lane wire.Lane, n wire.Number, kind wire.AckKind) 
 	l.acks = append(l.acks, ackRun{lane, wire.AckRun{First: n, Length: 1, Kind: kind}})
 	ls.wake(l, delay)
 }
-
-// runMax bounds the numbers of one run in an ack or a report.
-const runMax = 1 << 15
 
 // report queues a report for a delegated relay: how many members of its span have the broadcast.
 func (ls *links) report(relay arrival, reached int, sum uint32) {
@@ -224,7 +221,7 @@ func (ls *links) report(relay arrival, reached int, sum uint32) {
 	if n := len(l.reports); n > 0 {
 		last := &l.reports[n-1]
 		same := last.Lane == relay.lane && last.Reached == reached && last.Sum == sum
-		if same && last.First+wire.Number(last.Length) == relay.number && last.Length < runMax {
+		if same && last.First+wire.Number(last.Length) == relay.number && last.Length < reliable.RunMax {
 			last.Length++
 			return
 		}
@@ -312,8 +309,8 @@ func (ls *links) freeLarge(now member.Time) {
 	ls.largeKept.Start(now, time.Second)
 	for _, l := range ls.all {
 		for i := range l.lanes {
-			if lane := &l.lanes[i]; lane.open() == 0 && len(lane.pieces) > piecesKeep {
-				lane.free()
+			if lane := &l.lanes[i]; lane.Len() == 0 && lane.Cap() > piecesKeep {
+				lane.Free()
 			}
 		}
 	}
@@ -321,8 +318,8 @@ func (ls *links) freeLarge(now member.Time) {
 
 func (l *link) shrink() {
 	for i := range l.lanes {
-		if l.lanes[i].open() == 0 {
-			l.lanes[i].free()
+		if l.lanes[i].Len() == 0 {
+			l.lanes[i].Free()
 		}
 	}
 }
@@ -336,7 +333,7 @@ func (ls *links) flushLink(now member.Time, l *link) {
 	w.pieces(now, wire.LaneControl)
 	l.feed()
 	w.pieces(now, wire.LaneSmall)
-	for !l.lanes[wire.LaneSmall].blocked && l.feed() {
+	for !l.lanes[wire.LaneSmall].Blocked() && l.feed() {
 		w.pieces(now, wire.LaneSmall)
 	}
 	w.repairs(now, false)
@@ -360,13 +357,13 @@ const controlKeep = 2 << 10
 func (ls *links) queueReports(l *link) {
 	const most = 64 // runs of 8 to 15 bytes each: less than a datagram
 	for runs := range slices.Chunk(l.reports, most) {
-		p := l.lanes[wire.LaneControl].add()
+		p := l.lanes[wire.LaneControl].Add()
 		if p == nil {
 			break // the lane is full, since the peer acknowledges nothing: it does not need the reports
 		}
-		p.kind = reportPiece
+		p.Item.kind = reportPiece
 		for _, run := range runs {
-			p.body = wire.AppendReportRun(p.body, run)
+			p.Item.body = wire.AppendReportRun(p.Item.body, run)
 		}
 	}
 	l.reports = l.reports[:0]
@@ -377,8 +374,8 @@ func (ls *links) eachOpen(visit func(*link, *piece)) {
 	for _, l := range ls.all {
 		for i := range l.lanes {
 			lane := &l.lanes[i]
-			for n := lane.first; n != lane.next; n++ {
-				if p := lane.at(n); p.state != closed {
+			for _, p := range lane.All() {
+				if p.State() != reliable.Closed {
 					visit(l, p)
 				}
 			}
@@ -389,7 +386,7 @@ func (ls *links) eachOpen(visit func(*link, *piece)) {
 // resume lets a link be flushed if something waits for room on a lane, since there may be some
 // now.
 func (ls *links) resume(l *link, lane *lane) {
-	if lane.blocked || l.out.Waits() {
+	if lane.Blocked() || l.out.Waits() {
 		ls.wake(l, 0)
 	}
 }

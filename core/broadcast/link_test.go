@@ -12,7 +12,7 @@ func TestLinksKeepNoBuffersOnceTheWindowIsEmpty(t *testing.T) {
 	w.runFor(origin.cfg.Timing.Window + time.Second)
 	for _, l := range origin.links.all {
 		for which := range l.lanes {
-			if places := len(l.lanes[which].pieces); places > 0 {
+			if places := l.lanes[which].Cap(); places > 0 {
 				t.Errorf("lane %d keeps %d places", which, places)
 			}
 		}

@@ -29,11 +29,11 @@ func (ls *links) sampleThroughput(now member.Time, l *link, p *piece) {
 		return
 	}
 	t, lane := &l.throughput, &l.lanes[wire.LaneBulk]
-	sample, ok := t.OnAck(now.Sub(max(lane.answered, p.first)), int(p.bytes))
+	sample, ok := t.OnAck(now.Sub(max(lane.LastAck(), p.FirstSent())), p.Bytes())
 	if !ok {
 		return
 	}
-	keepsUp := lane.inFlight < pacing.SampleBytes && lane.waiting() == 0 // then the time is that of round trips
+	keepsUp := lane.InFlight() < pacing.SampleBytes && lane.Waiting() == 0 // then the time is that of round trips
 	if keepsUp || sample < max(pacing.SlowMin, narrowTimes*ls.cfg.Congestion.Shortest(l.peer.ID)) || !ls.fewTake(now, sample/narrowTimes) {
 		t.OnQuickSample()
 		return
@@ -49,9 +49,9 @@ func (ls *links) fewTake(now member.Time, limit time.Duration) bool {
 	quick, slow := 0, 0
 	for _, l := range ls.all {
 		lane, t := &l.lanes[wire.LaneBulk], &l.throughput
-		waits := lane.inFlight > 0 && min(lane.delay(now), now.Sub(lane.answered)) >= narrowTimes*limit/2
+		waits := lane.InFlight() > 0 && min(lane.delay(now), now.Sub(lane.LastAck())) >= narrowTimes*limit/2
 		switch {
-		case t.Mean() == 0, now.Sub(lane.answered) >= slowMemory:
+		case t.Mean() == 0, now.Sub(lane.LastAck()) >= slowMemory:
 		case t.Mean() >= limit, waits:
 			slow++
 		default:

@@ -85,19 +85,13 @@ func (w *writer) control() {
 // as far as the window allows.
 func (w *writer) pieces(now member.Time, which wire.Lane) {
 	lane := &w.l.lanes[which]
-	for _, n := range lane.again {
-		if p := lane.find(n); p != nil && p.state == sent && p.again {
-			p.again = false
-			w.piece(now, which, n, p)
-		}
-	}
-	lane.again = lane.again[:0]
+	lane.Resend(func(n wire.Number, p *piece) { w.piece(now, which, n, p) })
 	window := w.links.cfg.Congestion.Window(now, smallWindow)
 	if which != wire.LaneSmall || window == smallWindow {
-		w.queued(now, which, lane.waiting())
+		w.queued(now, which, lane.Waiting())
 		return
 	}
-	w.queued(now, which, lane.promote())
+	w.queued(now, which, lane.Promote((*cargo).passesOn))
 	w.queued(now, which, w.links.sendable(now, w.l, window))
 }
 
@@ -107,52 +101,43 @@ func (w *writer) queued(now member.Time, which wire.Lane, count int) {
 	if which == wire.LaneBulk {
 		window = lane.congestion.Size()
 	}
-	for ; count > 0 && lane.unsent != lane.next && lane.inFlight < window; count-- {
-		n := lane.unsent
-		lane.unsent++
-		p := lane.at(n)
-		if p.state != queued {
-			lane.trim()
-			continue
-		}
-		p.state = sent
-		if p.kind == relayPiece {
-			w.links.stats.QueueBytes -= p.broadcast.chunkSize(int(p.chunk))
+	lane.Send(count, window, func(n wire.Number, p *piece) {
+		if p.Item.kind == relayPiece {
+			w.links.stats.QueueBytes -= p.Item.broadcast.chunkSize(int(p.Item.chunk))
 		}
 		w.piece(now, which, n, p)
-	}
-	lane.blocked = lane.unsent != lane.next
+	})
 }
 
 // piece writes one piece, and sets when its ack is due.
 func (w *writer) piece(now member.Time, which wire.Lane, n wire.Number, p *piece) {
 	ls := w.links
 	size := 0
-	switch p.kind {
+	switch p.Item.kind {
 	case relayPiece:
 		r := &ls.msg.relay
-		*r = wire.Relay{Number: n, Delegate: p.delegate, Span: p.span}
-		size = w.relay(now, p.broadcast, int(p.chunk))
+		*r = wire.Relay{Number: n, Delegate: p.Item.delegate, Span: p.Item.span}
+		size = w.relay(now, p.Item.broadcast, int(p.Item.chunk))
 		ls.stats.BytesEager += uint64(size)
 	case reportPiece:
 		ls.msg.report.Number = n
-		ls.msg.report.SetRuns(p.body)
-		size = wire.Size(4 + len(p.body))
+		ls.msg.report.SetRuns(p.Item.body)
+		size = wire.Size(4 + len(p.Item.body))
 		w.room(size)
 		ls.cfg.Out.Add(&ls.msg.report)
 		ls.stats.Reports++
 		ls.stats.BytesControl += uint64(size)
 	case answerPiece:
 		a := &ls.msg.answer
-		*a = wire.Answer{Lane: which, Number: n, Epoch: p.answer.epoch, Seq: p.answer.seq, Index: p.answer.index, Payload: p.body}
-		size = wire.Size(answerOverhead + len(p.body))
+		*a = wire.Answer{Lane: which, Number: n, Epoch: p.Item.answer.epoch, Seq: p.Item.answer.seq, Index: p.Item.answer.index, Payload: p.Item.body}
+		size = wire.Size(answerOverhead + len(p.Item.body))
 		w.room(size)
 		ls.cfg.Out.Add(a)
 		ls.stats.BytesControl += uint64(size)
 	case directPiece:
 		size = w.direct(n, w.l, p)
 	}
-	w.l.lanes[which].wrote(now, p, size)
+	w.l.lanes[which].Wrote(now, p, size, !p.Item.passesOn())
 	ls.await(now, w.l, which, p)
 	ls.cfg.Congestion.OnSent(now, w.l.peer.ID, which, size)
 }
@@ -221,7 +206,7 @@ func (w *writer) repairs(now member.Time, bulk bool) {
 // direct writes a message to the peer alone, or a chunk of one, and returns its size.
 func (w *writer) direct(n wire.Number, l *link, p *piece) int {
 	ls, d := w.links, &w.links.msg.direct
-	*d = l.out.Piece(p.delivery, int(p.chunk), n)
+	*d = l.out.Piece(p.Item.delivery, int(p.Item.chunk), n)
 	w.room(direct.Overhead + len(d.Body))
 	size := w.add(d, &d.Body)
 	ls.stats.BytesDirect += uint64(size)

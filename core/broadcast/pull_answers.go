@@ -5,6 +5,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/gap"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/reliable"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -146,7 +147,7 @@ func (g *giver) trickle(b *broadcast, chunk int) {
 // Answers to pulls do not.
 func (g *giver) hasBetterWay() bool {
 	lane := &g.l.lanes[wire.LaneBulk]
-	return g.cfg.Superseded != nil && (lane.inFlight > 0 || g.now < lane.spared)
+	return g.cfg.Superseded != nil && (lane.InFlight() > 0 || g.now < lane.spared)
 }
 
 // isOnItsWay reports whether a chunk, or any if that is small, still waits here: for the peer, or at its
@@ -166,13 +167,15 @@ func (g *giver) isOnItsWay(b *broadcast, chunk int) bool {
 	backlog := g.isBacklogged()
 	for _, l := range g.links.all {
 		lane := &l.lanes[wire.LaneBulk]
-		for n := lane.first; n != lane.next && (backlog || !lane.silent); n++ {
-			p := lane.at(n)
-			if p.broadcast != b || (chunk != small && int(p.chunk) != chunk) {
+		if lane.silent && !backlog {
+			continue
+		}
+		for _, p := range lane.All() {
+			if p.Item.broadcast != b || (chunk != small && int(p.Item.chunk) != chunk) {
 				continue
 			}
-			forPeer := l == g.l && (p.state == queued || !p.lapsed || backlog)
-			if forPeer || (p.delegate && b.hops == 0 && g.isSending(b)) {
+			forPeer := l == g.l && (p.State() == reliable.Queued || !p.Item.lapsed || backlog)
+			if forPeer || (p.Item.delegate && b.hops == 0 && g.isSending(b)) {
 				return true
 			}
 		}
@@ -193,9 +196,8 @@ func (g *giver) takeBack(b *broadcast, chunk int) bool {
 	}
 	for _, l := range g.links.all {
 		lane := &l.lanes[wire.LaneBulk]
-		for n := lane.first; n != lane.next; n++ {
-			p := lane.at(n)
-			forAll := p.broadcast == b && int(p.chunk) == chunk && p.delegate && !p.orphan && p.span.After == p.span.To
+		for _, p := range lane.All() {
+			forAll := p.Item.broadcast == b && int(p.Item.chunk) == chunk && p.Item.delegate && !p.Item.orphan && p.Item.span.After == p.Item.span.To
 			if forAll && l != g.l && !g.isSending(b) {
 				g.tree.passOn(g.now, l, p)
 				return true

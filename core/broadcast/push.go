@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/reliable"
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -37,9 +38,9 @@ func (tr *tree) push(now member.Time, l *link, p push, delegate bool, span wire.
 	lane := &l.lanes[laneFor(p.chunk != small)]
 	var q *piece
 	if delegate || now >= lane.spared { // others depend on a delegate
-		q = lane.add()
+		q = lane.Add()
 		if q == nil && tr.shed(now, lane) {
-			q = lane.add()
+			q = lane.Add()
 		}
 	}
 	if q == nil {
@@ -47,7 +48,7 @@ func (tr *tree) push(now member.Time, l *link, p push, delegate bool, span wire.
 		tr.digests.announce(now, p.broadcast.origin)
 		return false
 	}
-	q.chunk, q.delegate, q.span, q.depth, q.turn = int32(p.chunk), delegate, span, p.depth, p.turn
+	q.Item = cargo{chunk: int32(p.chunk), delegate: delegate, span: span, depth: p.depth, turn: p.turn}
 	tr.receipts.attach(q, p.broadcast, p.tally, lane.silent || tr.cfg.Congestion.Pace(now, l.peer.ID) == congestion.Slow)
 	tr.stats.QueueBytes += p.broadcast.chunkSize(p.chunk)
 	tr.links.wake(l, tr.cfg.Timing.BatchWindow)
@@ -75,12 +76,12 @@ func (tr *tree) bypassLaggard(now member.Time, p push, span wire.Span) bool {
 // shed makes room on a full lane by closing its oldest piece, if that only waits for the report
 // of a delegate. Otherwise one silent member of the delegate's span would block the lane.
 func (tr *tree) shed(now member.Time, l *lane) bool {
-	p := l.at(l.first)
-	if p.state != entrusted {
+	p := l.Oldest()
+	if p.State() != reliable.Entrusted {
 		return false
 	}
 	tr.receipts.close(now, l, p)
-	l.trim()
+	l.Trim()
 	return true
 }
 
@@ -140,13 +141,13 @@ func (tr *tree) abandon(now member.Time, t *tally) {
 	for i := 0; i < len(tr.links.all); i++ { // giving spans to others may add links
 		l := tr.links.all[i]
 		lane := &l.lanes[wire.LaneBulk]
-		for n, end := lane.first, lane.next; n != end; n++ {
-			if p := lane.at(n); p.tally == t && p.broadcast != nil && p.lapsed {
+		for n, p := range lane.All() {
+			if p.Item.tally == t && p.Item.broadcast != nil && p.Item.lapsed {
 				tr.leave(now, l, n)
 			}
 		}
-		lane.trim()
-		if lane.blocked {
+		lane.Trim()
+		if lane.Blocked() {
 			tr.links.wake(l, 0)
 		}
 	}
@@ -155,16 +156,16 @@ func (tr *tree) abandon(now member.Time, t *tally) {
 // leave closes a relay on a bulk lane that is queued or not acknowledged.
 func (tr *tree) leave(now member.Time, l *link, n wire.Number) {
 	lane := &l.lanes[wire.LaneBulk]
-	p := lane.at(n)
-	if p.delegate && !p.orphan {
+	p := lane.At(n)
+	if p.Item.delegate && !p.Item.orphan {
 		tr.passOn(now, l, p)
-		p = lane.at(n) // the lane may have grown
+		p = lane.At(n) // the lane may have grown
 	}
-	if p.state == queued {
-		tr.stats.QueueBytes -= p.broadcast.chunkSize(int(p.chunk))
+	if p.State() == reliable.Queued {
+		tr.stats.QueueBytes -= p.Item.broadcast.chunkSize(int(p.Item.chunk))
 	}
 	tr.stats.Lazy++
-	tr.digests.announce(now, p.broadcast.origin)
+	tr.digests.announce(now, p.Item.broadcast.origin)
 	tr.receipts.close(now, lane, p)
 }
 

@@ -133,11 +133,11 @@ func (qs *queries) send(now member.Time, q wire.Dot, index uint64, payload []byt
 	}
 	l := qs.links.linkTo(*peer)
 	lane := &l.lanes[laneFor(wire.Size(answerOverhead+len(payload)) > qs.cfg.PayloadMax)]
-	p := lane.add()
+	p := lane.Add()
 	if p == nil {
 		return fmt.Errorf("answer: %w", ErrBackpressure)
 	}
-	p.kind, p.body, p.answer = answerPiece, payload, answerID{q.Epoch, q.Seq, index}
+	p.Item = cargo{kind: answerPiece, body: payload, answer: answerID{q.Epoch, q.Seq, index}}
 	qs.links.wake(l, 0)
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/pacing"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/reliable"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -153,9 +154,9 @@ func (m *Machine) Retrying(seq uint64) (ids []member.NodeID, known bool) {
 func (m *Machine) awaited(seq uint64) (ids []member.NodeID, t *tally) {
 	var sum uint32
 	m.links.eachOpen(func(l *link, p *piece) {
-		ours := p.tally != nil && p.tally.seq == seq && p.tally.epoch == m.cfg.Epoch
-		if ours && p.state != entrusted && !p.tally.isLaggard(l.peer.ID) {
-			t, ids, sum = p.tally, append(ids, l.peer.ID), sum+wire.Mark(l.peer.ID)
+		ours := p.Item.tally != nil && p.Item.tally.seq == seq && p.Item.tally.epoch == m.cfg.Epoch
+		if ours && p.State() != reliable.Entrusted && !p.Item.tally.isLaggard(l.peer.ID) {
+			t, ids, sum = p.Item.tally, append(ids, l.peer.ID), sum+wire.Mark(l.peer.ID)
 		}
 	})
 	known := t != nil && wire.Chunks(t.bytes) == 1 && t.awaited == len(ids) && t.roll.summed && t.sum+sum == t.roll.sum
@@ -177,13 +178,13 @@ func (rc *receipts) beginReport(relay arrival) *tally {
 // one. If the peer is silent or slow, the publisher does not wait for it.
 func (rc *receipts) attach(p *piece, b *broadcast, t *tally, silent bool) {
 	b.ref()
-	p.broadcast, p.tally = b, t
+	p.Item.broadcast, p.Item.tally = b, t
 	if t == nil {
 		return
 	}
 	t.open++
 	t.holds++
-	if p.lapsed = silent; !silent {
+	if p.Item.lapsed = silent; !silent {
 		t.prompt++
 	}
 }
@@ -305,12 +306,12 @@ func (rc *receipts) free(t *tally) {
 // releaseContent takes note that a piece no longer needs the content of its broadcast, since it was
 // acknowledged or closed.
 func (rc *receipts) releaseContent(p *piece) {
-	if p.broadcast == nil {
+	if p.Item.broadcast == nil {
 		return
 	}
-	rc.window.unref(p.broadcast)
-	p.broadcast = nil
-	t := p.tally
+	rc.window.unref(p.Item.broadcast)
+	p.Item.broadcast = nil
+	t := p.Item.tally
 	if t == nil {
 		return
 	}
@@ -351,27 +352,27 @@ func (rc *receipts) show() {
 
 // close closes a piece of a lane. The caller has to trim the lane.
 func (rc *receipts) close(now member.Time, lane *lane, p *piece) {
-	t := p.tally
+	t := p.Item.tally
 	rc.releasePublisher(p)
 	rc.releaseContent(p)
-	lane.close(p)
+	lane.Close(p)
 	rc.closePiece(now, t)
 }
 
 // releasePublisher takes note that a piece no longer holds back the publisher, since it was
 // acknowledged or is overdue.
 func (rc *receipts) releasePublisher(p *piece) {
-	if p.tally != nil && !p.lapsed {
-		p.lapsed = true
-		rc.unblock(p.tally)
+	if p.Item.tally != nil && !p.Item.lapsed {
+		p.Item.lapsed = true
+		rc.unblock(p.Item.tally)
 	}
 }
 
 // releaseQueued takes note that what is queued on a lane no longer holds back the publisher, since the
 // peer is silent.
 func (rc *receipts) releaseQueued(lane *lane) {
-	for n := lane.unsent; n != lane.next; n++ {
-		rc.releasePublisher(lane.at(n))
+	for _, p := range lane.Unsent() {
+		rc.releasePublisher(p)
 	}
 }
 

@@ -15,20 +15,19 @@ func (m *Machine) Rerouted(now member.Time, id member.NodeID) {
 		return
 	}
 	lane, paid := &l.lanes[wire.LaneSmall], m.cfg.PayloadMax
-	for n := lane.first; n != lane.unsent; n++ {
-		p := lane.at(n)
-		if p.state != sent || p.again || p.sent >= now {
+	for n, p := range lane.Sent() {
+		if !p.AwaitsAck() || p.LastSent() >= now {
 			continue
 		}
-		if int(p.bytes) > paid {
+		if p.Bytes() > paid {
 			if !m.cfg.Congestion.Spend(now, congestion.Retry) {
 				return
 			}
 			paid = m.cfg.PayloadMax
 		}
-		paid -= int(p.bytes)
+		paid -= p.Bytes()
 		m.stats.Retransmits++
-		lane.repeat(n)
+		lane.Repeat(n)
 		m.links.wake(l, 0)
 	}
 }

@@ -24,10 +24,10 @@ func isReuse(o *origin, b *broadcast, r *wire.Relay) bool {
 
 // onOwnAck takes the ack for a relay of a broadcast that this node has made in its present epoch.
 func (tr *tree) onOwnAck(now member.Time, l *link, p *piece, kind wire.AckKind) {
-	b := p.broadcast
+	b := p.Item.broadcast
 	fresh := kind == wire.AckTaken || kind == wire.AckCounted
-	if p.tally != nil {
-		p.tally.acked = now
+	if p.Item.tally != nil {
+		p.Item.tally.acked = now
 		if tr.cfg.Acked != nil {
 			tr.cfg.Acked(now, l.peer.ID, b.seq, fresh)
 		}
@@ -88,7 +88,7 @@ func (m *Machine) CheckNumbers(now member.Time, id member.NodeID) {
 		return
 	}
 	l := m.links.linkTo(*peer)
-	if l.lanes[wire.LaneBulk].open() == 0 && m.cfg.Congestion.Spend(now, congestion.Retry) {
+	if l.lanes[wire.LaneBulk].Len() == 0 && m.cfg.Congestion.Spend(now, congestion.Retry) {
 		m.tree.push(now, l, push{broadcast: b, chunk: chunk}, false, wire.Span{})
 	}
 }

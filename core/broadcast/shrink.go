@@ -34,7 +34,7 @@ func (m *Machine) shrink() {
 // hasOpenRelays reports whether a relay waits for its turn, its ack or its report.
 func (ls *links) hasOpenRelays() bool {
 	found := len(ls.line) > 0
-	ls.eachOpen(func(_ *link, p *piece) { found = found || p.kind == relayPiece })
+	ls.eachOpen(func(_ *link, p *piece) { found = found || p.Item.kind == relayPiece })
 	return found
 }
 
@@ -44,7 +44,7 @@ func (ls *links) dropUnused() {
 	ls.peak = max(ls.peak, len(all))
 	ls.all, ls.byID = nil, make(map[member.NodeID]*link) // a map does not shrink
 	for _, l := range all {
-		if bulk := &l.lanes[wire.LaneBulk]; !l.idle() || bulk.answered != 0 || bulk.silent {
+		if bulk := &l.lanes[wire.LaneBulk]; !l.idle() || bulk.LastAck() != 0 || bulk.silent {
 			ls.all, ls.byID[l.peer.ID] = append(ls.all, l), l
 		}
 	}

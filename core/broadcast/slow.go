@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/pacing"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/reliable"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -16,13 +17,13 @@ import (
 const slowMemory = time.Minute
 
 // holdsUp reports whether others wait for a piece, since its receiver has to pass it on.
-func (p *piece) holdsUp() bool {
-	return p.kind == relayPiece && p.delegate && !p.orphan && (p.state == queued || p.state == sent)
+func holdsUp(p *piece) bool {
+	return p.Item.kind == relayPiece && p.Item.delegate && !p.Item.orphan && (p.State() == reliable.Queued || p.State() == reliable.Sent)
 }
 
 // relieve gives the spans of a peer's chunks to others, if one of the chunks shows the peer to be slow.
 func (tr *tree) relieve(now member.Time, l *link, p *piece) {
-	if !p.holdsUp() || now.Sub(p.sent) < tr.links.pace.Limit() || (tr.isBacklogged() && !l.isNarrow(now)) {
+	if !holdsUp(p) || now.Sub(p.LastSent()) < tr.links.pace.Limit() || (tr.isBacklogged() && !l.isNarrow(now)) {
 		return
 	}
 	if now >= l.slowUntil && tr.manyAreSlow(now) {
@@ -30,9 +31,9 @@ func (tr *tree) relieve(now member.Time, l *link, p *piece) {
 	}
 	l.slowUntil = now.Add(slowMemory)
 	lane := &l.lanes[wire.LaneBulk]
-	for n, end := lane.first, lane.next; n != end; n++ {
-		if lane.at(n).holdsUp() {
-			tr.passOn(now, l, lane.at(n))
+	for _, p := range lane.All() {
+		if holdsUp(p) {
+			tr.passOn(now, l, p)
 		}
 	}
 }
@@ -55,18 +56,18 @@ func (tr *tree) manyAreSlow(now member.Time) bool {
 // to its pulls, too.
 func (tr *tree) dropLate(now member.Time, l *link) {
 	lane, patience := &l.lanes[wire.LaneBulk], tr.cfg.Timing.Window
-	if tr.cfg.Superseded != nil && lane.waiting() > 0 && lane.slow {
+	if tr.cfg.Superseded != nil && lane.Waiting() > 0 && lane.slow {
 		patience = pacing.SlowMin
 	}
 	blocks := tr.holdsPublisher(now, l)
 	if blocks {
 		patience /= 4
 	}
-	for n, end := lane.unsent, lane.next; n != end; n++ {
-		switch p := lane.at(n); {
-		case p.state != queued || p.kind != relayPiece:
-		case blocks && p.passesOn() && p.broadcast.kept: // it takes none of the publisher's room
-		case p.broadcast.kept && !tr.cfg.Batched && !blocks, now.Sub(p.broadcast.born) < patience && now >= lane.spared:
+	for n, p := range lane.Unsent() {
+		switch {
+		case p.State() != reliable.Queued || p.Item.kind != relayPiece:
+		case blocks && p.Item.passesOn() && p.Item.broadcast.kept: // it takes none of the publisher's room
+		case p.Item.broadcast.kept && !tr.cfg.Batched && !blocks, now.Sub(p.Item.broadcast.born) < patience && now >= lane.spared:
 			return
 		default:
 			if tr.cfg.Superseded != nil {
@@ -81,8 +82,8 @@ func (tr *tree) dropLate(now member.Time, l *link) {
 // dropQueued gives up the chunks that wait for a peer that is gone. Otherwise each would be sent, and time out in turn.
 func (tr *tree) dropQueued(now member.Time, l *link) {
 	lane := &l.lanes[wire.LaneBulk]
-	for n, end := lane.unsent, lane.next; n != end; n++ {
-		if p := lane.at(n); p.state == queued && p.kind == relayPiece {
+	for n, p := range lane.Unsent() {
+		if p.State() == reliable.Queued && p.Item.kind == relayPiece {
 			tr.handouts.settle(now, p, 0)
 			tr.leave(now, l, n)
 		}

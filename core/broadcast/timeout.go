@@ -42,7 +42,7 @@ func (ls *links) sharedWait(l *link) time.Duration {
 	chunks := 0
 	for _, other := range ls.all {
 		if lane := &other.lanes[wire.LaneBulk]; other != l && !lane.silent {
-			chunks += wire.Chunks(lane.inFlight)
+			chunks += wire.Chunks(lane.InFlight())
 		}
 	}
 	return time.Duration(chunks) * wire.ChunkSize * time.Second / uplinkMin
@@ -64,22 +64,22 @@ func (ls *links) measure(now member.Time, l *link, which wire.Lane, p *piece) {
 	case ls.cfg.Timing.AckDelay != 0:
 		control.Answered(now, l.peer.ID)
 	case which == wire.LaneBulk:
-		ackLost := p.tries > 1 && now.Sub(p.sent) <= ls.timeoutOf(l, wire.LaneSmall) && control.State(now) < congestion.Delayed
+		ackLost := p.Tries() > 1 && now.Sub(p.LastSent()) <= ls.timeoutOf(l, wire.LaneSmall) && control.State(now) < congestion.Delayed
 		if !ackLost {
-			l.lanes[which].rtt.Add(now.Sub(p.first))
+			l.lanes[which].rtt.Add(now.Sub(p.FirstSent()))
 		}
-	case ls.isStraggler(l, &l.lanes[which], p.first):
-	case p.tries == 1:
-		control.Measure(now, l.peer.ID, p.sent)
+	case ls.isStraggler(l, &l.lanes[which], p.FirstSent()):
+	case p.Tries() == 1:
+		control.Measure(now, l.peer.ID, p.LastSent())
 	default:
-		control.MeasureCopies(now, l.peer.ID, p.first, p.sent)
+		control.MeasureCopies(now, l.peer.ID, p.FirstSent(), p.LastSent())
 	}
 }
 
 // isStraggler reports whether the ack for a piece that was sent at a time has waited in a TCP fallback, while datagrams have overtaken
 // it. Its delay is then that of a lost segment, and would stretch the timeouts of a path that is quick again.
 func (ls *links) isStraggler(l *link, lane *lane, sent member.Time) bool {
-	return lane.latest > sent && ls.cfg.Congestion.Detoured(l.peer.ID, ls.now) && ls.now.Sub(sent) >= bulkTimeoutMin
+	return lane.NewestAcked() > sent && ls.cfg.Congestion.Detoured(l.peer.ID, ls.now) && ls.now.Sub(sent) >= bulkTimeoutMin
 }
 
 // restartBulk treats the messages to a peer that it has not acknowledged as just sent. Its pause says nothing about the
@@ -87,9 +87,9 @@ func (ls *links) isStraggler(l *link, lane *lane, sent member.Time) bool {
 func (ls *links) restartBulk(now member.Time, l *link) {
 	lane := &l.lanes[wire.LaneBulk]
 	lane.rtt = congestion.RoundTrip{}
-	for n := lane.first; n != lane.unsent; n++ {
-		if p := lane.at(n); p.state == sent && !p.again && p.kind == directPiece {
-			p.first, p.sent, p.tries = now, now, 1
+	for _, p := range lane.Sent() {
+		if p.AwaitsAck() && p.Item.kind == directPiece {
+			lane.Restart(now, p)
 			ls.setDue(lane, p, now.Add(bulkTimeoutMin))
 		}
 	}
@@ -97,16 +97,15 @@ func (ls *links) restartBulk(now member.Time, l *link) {
 
 // setDue sets when the ack or the report of a piece is overdue.
 func (ls *links) setDue(lane *lane, p *piece, due member.Time) {
-	p.due = due
-	lane.due = min(lane.due, due)
+	lane.SetDue(p, due)
 	ls.laneDue = min(ls.laneDue, due)
 }
 
 // await sets when to look at a piece that was sent, if its ack has not come by then.
 func (ls *links) await(now member.Time, l *link, which wire.Lane, p *piece) {
-	due := p.sent.Add(ls.patience(l, which, p))
-	if which == wire.LaneBulk && p.holdsUp() { // see relieve
-		due = min(due, max(p.sent.Add(ls.pace.Limit()), now.Add(pacing.SlowMin/4)))
+	due := p.LastSent().Add(ls.patience(l, which, p))
+	if which == wire.LaneBulk && holdsUp(p) { // see relieve
+		due = min(due, max(p.LastSent().Add(ls.pace.Limit()), now.Add(pacing.SlowMin/4)))
 	}
 	if which != wire.LaneBulk {
 		due = ls.nextLook(now, due)
@@ -127,10 +126,10 @@ func (ls *links) nextLook(now, due member.Time) member.Time {
 
 // awaitLonger goes on waiting for the ack of a datagram if that may be in a queue, and reports whether it does.
 func (ls *links) awaitLonger(now member.Time, l *link, which wire.Lane, p *piece) bool {
-	due := p.sent.Add(ls.patience(l, which, p))
-	if timeout := ls.timeoutOf(l, which); now >= due && ls.cfg.Congestion.Premature(now, p.sent, timeout) {
+	due := p.LastSent().Add(ls.patience(l, which, p))
+	if timeout := ls.timeoutOf(l, which); now >= due && ls.cfg.Congestion.Premature(now, p.LastSent(), timeout) {
 		due = now.Add(timeout)
-		if ls.cfg.Unanswered != nil && now.Sub(p.first) >= (1<<delegateTries-1)*timeout { // as if it had been sent again
+		if ls.cfg.Unanswered != nil && now.Sub(p.FirstSent()) >= (1<<delegateTries-1)*timeout { // as if it had been sent again
 			ls.cfg.Unanswered(now, l.peer.ID)
 		}
 	}
@@ -143,8 +142,8 @@ func (ls *links) awaitLonger(now member.Time, l *link, which wire.Lane, p *piece
 // entrust takes note that a delegate has acknowledged a piece, so that only its report is still to
 // come.
 func (ls *links) entrust(now member.Time, l *link, which wire.Lane, p *piece) {
-	p.state = entrusted
-	ls.setDue(&l.lanes[which], p, now.Add(ls.reportWait(l, which, p.broadcast)))
+	l.lanes[which].Entrust(p)
+	ls.setDue(&l.lanes[which], p, now.Add(ls.reportWait(l, which, p.Item.broadcast)))
 }
 
 // Overdue reports whether the next Tick may find that an ack is late.
@@ -159,11 +158,11 @@ func (ls *links) eachOverdue(now member.Time, visit func(l *link, which wire.Lan
 	for _, l := range ls.all {
 		for which := range wire.LaneEnd {
 			lane := &l.lanes[which]
-			if now >= lane.due {
-				lane.eachOverdue(now, func(n wire.Number) { visit(l, which, n) })
+			if now >= lane.Due() {
+				lane.EachOverdue(now, func(n wire.Number) { visit(l, which, n) })
 				ls.resume(l, lane)
 			}
-			ls.laneDue = min(ls.laneDue, lane.due)
+			ls.laneDue = min(ls.laneDue, lane.Due())
 		}
 	}
 }
@@ -172,15 +171,15 @@ func (ls *links) eachOverdue(now member.Time, visit func(l *link, which wire.Lan
 // with each repetition, but not for a delegate that others can replace, or beside chunks.
 func (ls *links) patience(l *link, which wire.Lane, p *piece) time.Duration {
 	d := ls.timeoutOf(l, which)
-	replaceable := p.delegate && !p.orphan && p.tries <= delegateTries
+	replaceable := p.Item.delegate && !p.Item.orphan && p.Tries() <= delegateTries
 	if !replaceable && !ls.isLostBesideChunks(l, which, p) {
 		backoff := congestion.Backoff{First: d, Max: d << (backoffMax - 1)}
-		if p.kind == directPiece {
+		if p.Item.kind == directPiece {
 			backoff.Max = min(backoff.Max, directPatience)
-		} else if p.kind == relayPiece && which == wire.LaneSmall { // the tries beside chunks do not count
+		} else if p.Item.kind == relayPiece && which == wire.LaneSmall { // the tries beside chunks do not count
 			backoff.Max = d << leafTries
 		}
-		d = backoff.After(int(p.tries) - 1)
+		d = backoff.After(p.Tries() - 1)
 	}
 	return d + ls.cfg.Timing.AckDelay
 }
@@ -189,8 +188,8 @@ func (ls *links) patience(l *link, which wire.Lane, p *piece) time.Duration {
 // A pull would not bring it soon, since that asks for the oldest missing messages, which are the large ones. Nor would
 // a backoff help, since TCP takes all room that datagrams leave.
 func (ls *links) isLostBesideChunks(l *link, which wire.Lane, p *piece) bool {
-	isSmall := which == wire.LaneSmall && p.kind == relayPiece
-	if !isSmall || l.lanes[which].latest <= p.first {
+	isSmall := which == wire.LaneSmall && p.Item.kind == relayPiece
+	if !isSmall || l.lanes[which].NewestAcked() <= p.FirstSent() {
 		return false
 	}
 	if ls.cfg.Batched { // anti-entropy would wait behind them

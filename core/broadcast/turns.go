@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/direct"
+	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/reliable"
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/topology"
 	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/draw"
@@ -35,8 +36,8 @@ type turn struct {
 }
 
 func (t turn) over() bool {
-	p := t.lane.find(t.first)
-	return p == nil || !p.fresh
+	p := t.lane.Find(t.first)
+	return p == nil || !p.Fresh()
 }
 
 const (
@@ -99,7 +100,7 @@ func (ts *turns) give(now member.Time) {
 		if bytes/2 > room && len(ts.sending) > 0 {
 			break
 		}
-		t, w := turn{lane, lane.unsent, bytes}, writer{links: ls, l: l, lane: effect.Datagram}
+		t, w := turn{lane, lane.NextToSend(), bytes}, writer{links: ls, l: l, lane: effect.Datagram}
 		w.queued(now, wire.LaneSmall, count)
 		if !t.over() {
 			ts.sending, room = append(ts.sending, t), room-bytes
@@ -130,19 +131,19 @@ func (ts *turns) pool(now member.Time, origins int) int {
 // has to wait for its turn.
 func (ls *links) sendable(now member.Time, l *link, window int) int {
 	lane := &l.lanes[wire.LaneSmall]
-	if lane.waiting() == 0 {
+	if lane.Waiting() == 0 {
 		return 0
 	}
-	next := lane.at(lane.unsent).broadcast
+	next := lane.At(lane.NextToSend()).Item.broadcast
 	if next != nil && next.takesTurns && ls.inTurns(now) && !ls.losesTurns(now, l) {
 		if !slices.Contains(ls.line, l) {
 			ls.line = append(ls.line, l)
 		}
 		return 0
 	}
-	room := max(window, ls.cfg.PayloadMax) - lane.fresh
+	room := max(window, ls.cfg.PayloadMax) - lane.FreshBytes()
 	count, bytes := lane.fitting(room)
-	if bytes > room && lane.fresh > 0 {
+	if bytes > room && lane.FreshBytes() > 0 {
 		return 0
 	}
 	return count
@@ -159,28 +160,12 @@ func (ls *links) losesTurns(now member.Time, l *link) bool {
 
 // passesOn reports whether a piece carries the broadcast of another member. The window of its origin has allowed it, and
 // the origin would not notice a backlog here. So it neither waits for the congestion window, nor takes it up.
-func (p *piece) passesOn() bool { return p.broadcast != nil && p.broadcast.hops > 0 }
-
-// promote moves the queued pieces that are passed on before the others, and returns how many they are. Nobody
-// knows the number of a piece before it is sent.
-func (l *lane) promote() int {
-	front := l.unsent
-	for n := l.unsent; n != l.next; n++ {
-		if !l.at(n).passesOn() {
-			continue
-		}
-		for m := n; m != front; m-- {
-			*l.at(m), *l.at(m - 1) = *l.at(m - 1), *l.at(m)
-		}
-		front++
-	}
-	return int(front - l.unsent)
-}
+func (c *cargo) passesOn() bool { return c.broadcast != nil && c.broadcast.hops > 0 }
 
 // fitting returns how many queued pieces fit into some bytes, and what they take. The first one always fits.
 func (l *lane) fitting(room int) (count, bytes int) {
-	for n := l.unsent; n != l.next; n++ {
-		size := l.at(n).sizeMax()
+	for _, p := range l.Unsent() {
+		size := sizeMax(p)
 		if bytes > 0 && bytes+size > room {
 			break
 		}
@@ -190,14 +175,14 @@ func (l *lane) fitting(room int) (count, bytes int) {
 }
 
 // sizeMax returns the most that a queued piece takes in a datagram; 0 if it was recalled.
-func (p *piece) sizeMax() int {
+func sizeMax(p *piece) int {
 	switch {
-	case p.state != queued:
+	case p.State() != reliable.Queued:
 		return 0
-	case p.kind == relayPiece:
-		return relayOverhead + p.broadcast.size
-	case p.kind == directPiece:
-		return direct.Overhead + p.delivery.Size()
+	case p.Item.kind == relayPiece:
+		return relayOverhead + p.Item.broadcast.size
+	case p.Item.kind == directPiece:
+		return direct.Overhead + p.Item.delivery.Size()
 	}
-	return wire.Size(answerOverhead + len(p.body))
+	return wire.Size(answerOverhead + len(p.Item.body))
 }
