@@ -83,7 +83,24 @@ type Config struct {
 	// no duplicate there.
 	Acked func(now member.Time, from member.NodeID, seq uint64, fresh bool)
 
-	// Batched says that the publisher cannot wait, and makes fewer and larger broadcasts under congestion. They take no [turns].
+	// Batched is set for the machine that carries KV and metadata writes. Its publisher cannot wait. It has a window of
+	// its own instead, and makes fewer and larger broadcasts under congestion. Anti-entropy repairs whatever is lost.
+	// The machine therefore differs in these ways:
+	//
+	//   - Pacing: links take no [turns]. Large broadcasts are not checked for stalls, and no peer is classified as narrow.
+	//   - Congestion signals: received relays, chunks, and the delays of chunks on a TCP fallback are not reported as
+	//     message traffic. Acks for small relays are reported as acks for writes.
+	//   - Retransmission: a congested link, a standing queue or a TCP fallback is no reason to keep waiting for an overdue
+	//     chunk, or for a slow helper. A lost small relay gets extra tries while the large messages of the other machine
+	//     fill the link, rather than while this machine has chunks for the peer.
+	//   - Retention: a broadcast expires after Timing.Window even if a member still waits for it, and its queued chunks
+	//     are dropped by their age. There is no send buffer, and receivers do not remind an origin of what they lack.
+	//   - Repair: a chunk for which there is no room is neither acknowledged nor forwarded. A digest from the origin does
+	//     not prolong the wait for a missing broadcast, and duplicate chunks do not pause pulls. A pulled chunk is sent
+	//     only if the budget pays for it, but then even into a TCP fallback that is backed up.
+	//   - Rollback: a reused number is not refused, an unacknowledged broadcast raises no doubt, and a new epoch skips
+	//     no numbers.
+	//   - Memory: in a large cluster, an origin is reduced to its last number when no broadcast is retained any more.
 	Batched bool
 
 	// Laggards returns the members, ordered by ID, that must not delay the receipt of a broadcast that is published

@@ -17,65 +17,87 @@
 // Broadcasts themselves are not signed. Sessions between members are authenticated, so only a
 // member can forge the broadcasts of another; docs/internals/design/security.md says why that is accepted.
 //
-// # Parts
-//
-// A [Machine] passes what arrives to its parts. Each part is a type with fields that only it changes.
-// It uses the parts above it in this list, which is also the order in which to read them:
-//
-//	common    what all parts know: configuration, time, counters                common.go, config.go,
-//	                                                                            stats.go
-//	window    broadcasts that are kept for repair, and which to drop first      window.go, retention.go,
-//	                                                                            pages.go, owed.go
-//	links     peers, and what is to be sent to each: lanes of numbered pieces   link.go, lane.go,
-//	          that are acknowledged, control messages, timeouts                 timeout.go, packets.go,
-//	                                                                            congestion.go
-//	receipts  how many members a broadcast has reached, and which messages of   receipts.go,
-//	          this node are under way                                           allowance.go
-//	directs   messages to single members, on the same links and lanes           direct.go, inbox.go
-//	queries   queries that wait for answers, and their filters                  query.go, pending.go
-//	intake    takes in broadcasts: joins their chunks, keeps them in the        intake.go, chunks.go,
-//	          window, delivers them                                             delivery.go
-//	heard     which broadcasts have come, by origin and epoch                   origin.go, heard.go,
-//	                                                                            endings.go
-//	turns     when publishers and links may send, while the node is congested   admission.go, turns.go
-//	repairs   which broadcasts are missing; pulls for them, and answers to      holes.go, repair.go,
-//	          the pulls of others                                               pull_answers.go
-//	absences  members that were away or are new, and when to tell them          absence.go
-//	digests   what was heard, sent to peers and compared with their digests     digests.go,
-//	          or read again after a restart                                     heard_before.go
-//	tree      the spans of IDs and their delegates, and what to do when         tree.go, push.go,
-//	          a delegate is silent                                              acks.go, zones.go,
-//	                                                                            handout.go, slow.go,
-//	                                                                            narrow.go, detour.go,
-//	                                                                            rollback.go
-//
-// There are three exceptions to the order. window asks links how far the peers lag.
-// intake tells digests which broadcasts are new, and repairs
-// which are missing. And repairs tells tree when a pull shows that a delegate is silent.
-//
-// All parts use the counters and buffers of type common. Three records belong to no single part,
-// since several work on them: a link with its lanes and pieces (link.go, lane.go), a broadcast
-// (window.go), and an origin, which is one member in one epoch (origin.go). Changes that several
-// parts make go through the methods of these records. If one part sets a field directly, the
-// field's comment names that part in parentheses.
-//
-// machine.go publishes and receives messages, and calls the parts when they are due.
-//
-// # The tree
-//
-// Each node computes the tree from the members that it knows, so the tree needs no messages of
-// its own, and no repair. docs/internals/design/broadcast.md compares it with eager push and Plumtree.
-//
 // # A broadcast on its way
 //
-// The origin cuts the order of IDs into spans, and sends a [wire.Relay] with the broadcast to one
-// member of each, the delegate. A delegate acknowledges the relay and does the same for its own
+// The origin divides the ring of IDs into spans, and sends a [wire.Relay] with the broadcast to one
+// member of each span, the delegate. A delegate acknowledges the relay and does the same for its own
 // span. When all members of the span have answered or were given up, the delegate sends a
 // [wire.Report] with their number. If a delegate is silent, others get its span. Members that
-// still lack the broadcast learn of it from digests and pull it.
+// still lack the broadcast learn of it from digests and pull it. docs/internals/design/broadcast.md
+// has an example, and explains zones and large messages.
 //
-// Where members have zones, each other zone gets one copy, with a span that ends at its border; of a
-// broadcast for one zone the others get only a notice, without the payload. A large
-// broadcast is sent by its origin only once: each chunk goes to another member, with all IDs.
-// docs/internals/design/broadcast.md says what each heuristic for large broadcasts gains.
+// # Internal packages
+//
+// The packages below internal own the state that belongs to a single job. They send nothing, and know
+// neither the [Machine] nor congestion control. Each keeps the invariant that follows its job:
+//
+//	topology    The shape of the tree: spans, fanout, delegates and zones.
+//	            The spans of a plan do not overlap, and leave out no known member.
+//	reliable    One send queue for one peer: numbers, bytes in flight, and deadlines.
+//	            An entry counts as in flight from its transmission until it is acknowledged or closed.
+//	dedup       The sequence numbers that have arrived, and their encoding in digests.
+//	            Every duplicate is recognized, and a digest lists no number that is still missing.
+//	gap         Since when broadcasts are missing, which peer to ask, and for how many.
+//	            Its memory for an origin is fixed, and a lack of room never makes a node give up early.
+//	absence     When to send a full digest to a member that is new or was away.
+//	            Only a few such digests are pending, however many members return.
+//	reassembly  The chunks of one incomplete message.
+//	            A chunk never changes once it is stored.
+//	pacing      The windows and estimators for large messages, and the send buffer.
+//	            No estimator reads the state of another.
+//	direct      The sender and the receiver of direct messages.
+//	            A message is delivered at most once, and a silent member blocks only its own messages.
+//	query       The queries that still accept answers.
+//	            An answer is accepted at most once, and only before its query ends.
+//	rollback    The evidence that this node reuses sequence numbers.
+//	            An ack that merely reports a duplicate is no proof.
+//	drop        The reasons for discarding input, which are labels of the metrics.
+//
+// # Files
+//
+// This package makes the decisions that involve several jobs or congestion control. machine.go has the
+// entry points, and passes the work to the types in the first column:
+//
+//	common    common.go        what all types share: the time, the members and the counters
+//	          config.go        the settings, and everything that Config.Batched changes
+//	          stats.go         the counters
+//	turns     admission.go     whether a publisher has to wait
+//	          turns.go         which link may send while the congestion window is very small
+//	tree      tree.go          sending to the targets of a plan, and replacing a delegate
+//	          push.go          queuing a relay, as the origin or as a delegate
+//	          zones.go         one copy for each zone, and notices for the zones that a filter excludes
+//	          handout.go       assigning chunks to helpers
+//	          acks.go          acks, loss detection, and whether to retransmit or give up
+//	          detour.go        loss detection on a TCP fallback
+//	          rerouted.go      retransmission when a TCP fallback begins
+//	          slow.go          bypassing slow helpers, and dropping late chunks
+//	          rollback.go      refusing reused numbers, and skipping numbers after a rollback
+//	links     link.go          everything that waits to be sent to one peer
+//	          lane.go          what the entries of a send queue carry
+//	          packets.go       writing packets
+//	          timeout.go       round trips, retransmission timeouts and backoff
+//	          congestion.go    whether a late chunk is only queued
+//	          narrow.go        finding peers with slow links of their own
+//	          shrink.go        freeing idle links and origins
+//	receipts  receipts.go      counting the members that were reached, and the limits on messages in flight
+//	          allowance.go     which large messages count against the allowance
+//	intake    intake.go        accepting or rejecting a relay
+//	          chunks.go        the room for incomplete broadcasts
+//	          delivery.go      delivery order, and reports of missed messages
+//	window    window.go        retained broadcasts, and which to evict first
+//	          pages.go         finding a retained broadcast by its number
+//	          retention.go     when a broadcast expires, and how long a receiver waits for it
+//	          owed.go          which members the send buffer waits for
+//	heard     heard.go         the origins, by member and epoch
+//	          origin.go        the record of one origin
+//	digests   digests.go       when digests are sent, and how they are compared
+//	          heard_before.go  the digest that is saved for a restart
+//	repairs   holes.go         recording that broadcasts are missing or have arrived
+//	          repair.go        when to pull, and when to give up
+//	          pull_answers.go  responding to pulls
+//	directs   direct.go        Send, and moving its pieces to the send queues
+//	queries   query.go         Ask, Answer and filters
+//
+// These types share three records: a link, a broadcast and an origin. If one type sets a field of such a
+// record, the field's comment names that type in parentheses.
 package broadcast
