@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -18,6 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/backup"
 	"github.com/hearsay-gossip/hearsay/internal/atomicfile"
+	"github.com/hearsay-gossip/hearsay/internal/command/spool"
 )
 
 type kvBackupCmd struct {
@@ -54,9 +54,11 @@ func (c *kvBackupCmd) Run(t *terminal) error {
 	return nil
 }
 
+func (c *kvBackupCmd) toStdout() bool { return c.File == "" || c.File == "-" }
+
 func (c *kvBackupCmd) write(t *terminal) error {
-	if c.File == "" || c.File == "-" {
-		return c.fetch(t, t.stdout)
+	if c.toStdout() {
+		return spool.Output(t.stdout, func(out io.Writer) error { return c.fetch(t, out) })
 	}
 	path := c.File
 	if info, err := os.Stat(path); err == nil {
@@ -102,7 +104,7 @@ func (c *kvBackupCmd) fetch(t *terminal, to io.Writer) error {
 		return cl.Backup(ctx, &pacedOutput{to, p})
 	})
 	lacks := slices.ContainsFunc(t.warned, func(warning string) bool { return strings.HasPrefix(warning, backup.Lacks) })
-	if err == nil && lacks && to != t.stdout && !c.Partial {
+	if err == nil && lacks && !c.toStdout() && !c.Partial {
 		return errors.New("the backup is not complete: use a token that may read everything, or add --partial")
 	}
 	return err
@@ -153,10 +155,11 @@ func (c *kvRestoreCmd) Run(t *terminal) error {
 		defer file.Close()
 		data = file
 	}
-	begun := bufio.NewReader(data)
-	if _, err := begun.Peek(1); err != nil && !errors.Is(err, io.EOF) { // the program that writes the data may take long to begin
+	input, err := spool.Input(t.ctx, data)
+	if err != nil {
 		return fmt.Errorf("read backup: %w", err)
 	}
+	defer input.Close()
 	if err := c.keep(t); err != nil {
 		return err
 	}
@@ -167,7 +170,7 @@ func (c *kvRestoreCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	report, err := c.send(t, begun, c.DryRun)
+	report, err := c.send(t, input, c.DryRun)
 	undoFile := c.finishUndo(t, before, &report, err)
 	if err != nil {
 		return err

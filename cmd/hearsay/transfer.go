@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/command/migrate"
+	"github.com/hearsay-gossip/hearsay/internal/command/spool"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
@@ -33,8 +33,10 @@ func (c *kvExportCmd) Run(t *terminal) error {
 	if err := straySlash(t, &c.connection, c.Start, false); err != nil {
 		return err
 	}
-	err := c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) error {
-		return cl.Export(ctx, c.Start, &pacedOutput{t.stdout, p})
+	err := spool.Output(t.stdout, func(out io.Writer) error {
+		return c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) error {
+			return cl.Export(ctx, c.Start, &pacedOutput{out, p})
+		})
 	})
 	if err != nil {
 		return err
@@ -65,16 +67,17 @@ func (c *kvImportCmd) Run(t *terminal) error {
 		return err
 	}
 	defer data.Close()
-	begun := bufio.NewReader(data)
-	if _, err := begun.Peek(1); err != nil && !errors.Is(err, io.EOF) { // the program that writes the data may take long to begin
+	input, err := spool.Input(t.ctx, data)
+	if err != nil {
 		return fmt.Errorf("read data: %w", err)
 	}
+	defer input.Close()
 	var mu sync.Mutex // the request may go on reading after an early response
 	var left []migrate.LeftOut
 	var sieve *migrate.Sieve
 	var report api.ImportReport
 	err = c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) (err error) {
-		sieve, err = migrate.NewSieve(&pacedInput{begun, p}, c.Prefix, func(l migrate.LeftOut) {
+		sieve, err = migrate.NewSieve(&pacedInput{input, p}, c.Prefix, func(l migrate.LeftOut) {
 			mu.Lock()
 			defer mu.Unlock()
 			left = append(left, l)
