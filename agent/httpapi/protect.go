@@ -216,6 +216,9 @@ func (s *Server) hostAllowed(r *http.Request) bool {
 	if onSocket(r) {
 		return true // browsers cannot connect to such a socket
 	}
+	if r.Host == "" {
+		return true // browsers always send the header, but the health checks of load balancers may omit it
+	}
 	host := canonicalHost(r.Host)
 	if _, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil || host == "localhost" || s.hosts[host] {
 		return true

@@ -32,24 +32,28 @@ func TestHostMustNameThisHost(t *testing.T) {
 	}
 }
 
-// HTTP/1.0 allows a request without a Host header. Such a request is refused.
-func TestMissingHostIsRefused(t *testing.T) {
+// No browser omits the Host header. A proxy may pass on a browser's header with HTTP/1.0, so the version proves nothing.
+func TestHealthChecksNeedNoHost(t *testing.T) {
 	_, addr := start(t, newFake(), nil)
-	conn, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	if _, err := conn.Write([]byte("GET /healthz HTTP/1.0\r\n\r\n")); err != nil {
-		t.Fatal(err)
-	}
-	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusMisdirectedRequest {
-		t.Errorf("status %d", resp.StatusCode)
+	for head, want := range map[string]int{
+		"GET /healthz HTTP/1.0":                       200,
+		"OPTIONS /healthz HTTP/1.0":                   200,
+		"OPTIONS / HTTP/1.0":                          307,
+		"GET /healthz HTTP/1.1\r\nHost:":              200,
+		"GET /healthz HTTP/1.1\r\nHost: .":            421,
+		"GET /healthz HTTP/1.0\r\nHost: evil.example": 421,
+	} {
+		conn, err := net.Dial("tcp", addr)
+		check(t, err)
+		_, err = conn.Write([]byte(head + "\r\n\r\n"))
+		check(t, err)
+		resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		check(t, err)
+		if resp.StatusCode != want {
+			t.Errorf("%q: status %d, want %d", head, resp.StatusCode, want)
+		}
+		check(t, resp.Body.Close())
+		check(t, conn.Close())
 	}
 }
 

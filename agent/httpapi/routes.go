@@ -90,6 +90,10 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 		plainly(s.consul).ServeHTTP(w, r)
 		return
 	}
+	if r.Method == http.MethodOptions && isOpen(r) { // HAProxy's health checks use this method by default
+		r = r.Clone(r.Context())
+		r.Method = http.MethodGet
+	}
 	plain, pattern := s.mux.Handler(r)
 	if pattern != "" {
 		s.mux.ServeHTTP(w, r)
