@@ -16,6 +16,10 @@ const (
 	plainMax = miekg.MinMsgSize
 	// streamMax is the largest message over TCP.
 	streamMax = miekg.MaxMsgSize
+	// resolverMax is the EDNS buffer size that resolvers announce by default. Proxies are configured with more.
+	resolverMax = 1232
+	// recordMin is the size of a record with a compressed name and no data.
+	recordMin = 12
 )
 
 // sizeOf returns how large an answer may be.
@@ -29,6 +33,12 @@ func (c *Config) sizeOf(q *query) int {
 	return plainMax
 }
 
+// samples reports whether a partial response to a query contains a new random sample of the records.
+//
+// Without the TC flag, a resolver passes a partial response on to all its clients, so a fixed subset would leave
+// the other instances without traffic. A proxy needs a fixed subset, because it drops the servers that a response lacks.
+func (c *Config) samples(q *query) bool { return c.NoTruncate && c.sizeOf(q) <= resolverMax }
+
 // turns chooses which records are in an answer, and which of them is the first.
 type turns struct {
 	seed maphash.Seed
@@ -39,19 +49,27 @@ type turns struct {
 
 // fill puts what was found into an answer, and leaves in f.items those that fit. The turn says which
 // is first, so that clients which take the first one share the load. If not all fit, the answer has
-// the flag TC, and a client always gets the same part of them, or the nearest ones.
-func (c *turns) fill(m *miekg.Msg, f *found, most int, client netip.Addr, turn uint64) {
+// the flag TC, and contains the nearest items if they are sorted, a random sample if sample is set,
+// and otherwise a subset that is fixed for each client.
+func (c *turns) fill(m *miekg.Msg, f *found, most int, client netip.Addr, turn uint64, sample bool) {
 	fits := func(items []item) bool {
 		put(m, f.chain, items)
 		return m.Len() <= most
 	}
-	if fits(rotated(f.items, turn)) {
+	countMax := most / recordMin
+	if len(f.items) <= countMax && fits(rotated(f.items, turn)) {
 		return
 	}
-	if !f.sorted {
+	switch {
+	case f.sorted:
+	case sample:
+		random := rand.New(rand.NewPCG(c.draw(), turn))
+		random.Shuffle(len(f.items), func(i, j int) { f.items[i], f.items[j] = f.items[j], f.items[i] })
+		f.from.sampled = true
+	default:
 		c.rank(f.items, client)
 	}
-	f.items = f.items[:sort.Search(len(f.items)-1, func(i int) bool { return !fits(f.items[:i+1]) })]
+	f.items = f.items[:sort.Search(min(len(f.items)-1, countMax), func(i int) bool { return !fits(f.items[:i+1]) })]
 	// The order changes how well names compress, and a chain may be too long by itself.
 	part := rotated(f.items, turn)
 	for !fits(part) && len(part) > 0 {

@@ -65,7 +65,7 @@ func (s *Server) answer(q *query) ([]byte, error) {
 	m, from := s.compose(q)
 	s.counter.count(m.Question, m.Rcode, m.Truncated)
 	text, err := m.Pack()
-	if err == nil && keep && from.service != "" && from.variants > 0 && len(text) <= keptEach/from.variants {
+	if err == nil && keep && !from.sampled && from.service != "" && from.variants > 0 && len(text) <= keptEach/from.variants {
 		s.kept.keep(&key, q, from, text)
 	}
 	if err == nil && from.own {

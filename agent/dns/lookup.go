@@ -41,6 +41,7 @@ type origin struct {
 	service  string // in lower case; empty if the records depend on more than one service
 	answer   weak.Pointer[catalog.Answer]
 	own      bool // it is no answer of a recursor
+	sampled  bool // the answer is a random sample, and must not be cached
 	variants int  // how many answers take turns
 	// current reports whether the records are still right; nil: they are while answer is.
 	current func() bool

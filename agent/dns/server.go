@@ -69,7 +69,8 @@ type Config struct {
 	// PacketMax bounds answers over UDP to clients that take more than 512 bytes.
 	PacketMax int
 	// NoTruncate leaves the flag TC out of an answer that has only some of the records, as Consul does
-	// by default. Answers of recursors keep it.
+	// by default. Answers of recursors keep it. If the client accepts at most 1,232 bytes, each such answer
+	// contains a new random sample of the records.
 	NoTruncate bool
 }
 
@@ -96,6 +97,7 @@ func (c *Config) serviceTTL(name string) uint32 {
 
 // Server answers on one address, over UDP and TCP.
 type Server struct {
+	hinged
 	cfg       Config
 	records   records
 	turns     turns
@@ -108,6 +110,7 @@ type Server struct {
 	tcp     *miekg.Server
 	addr    netip.AddrPort
 	running sync.WaitGroup
+	failure atomic.Pointer[string] // the error that has stopped tcp
 }
 
 // Limits of a server.
@@ -141,6 +144,7 @@ func Listen(ctx context.Context, addr string, cfg Config) (*Server, error) {
 		ended <- err
 		if err != nil && !errors.Is(err, net.ErrClosed) {
 			s.cfg.Logger.Warn("dns server stopped", "err", err)
+			s.failure.Store(new(err.Error()))
 		}
 	})
 	select {
@@ -273,7 +277,7 @@ func (s *Server) compose(q *query) (*miekg.Msg, origin) {
 		s.followTargets(q, &f)
 	}
 	f.from.own = true
-	s.turns.fill(m, &f, s.cfg.sizeOf(q), q.client.Addr(), turn)
+	s.turns.fill(m, &f, s.cfg.sizeOf(q), q.client.Addr(), turn, s.cfg.samples(q))
 	if len(f.chain) == 0 {
 		f.from.variants = len(f.items)
 	}
