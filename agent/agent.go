@@ -78,6 +78,7 @@ type Agent struct {
 
 	// These settings are as the last reload has left them.
 	seeds                       atomic.Pointer[[]string]
+	reloadFaults                reloadFaults
 	tokenFile, defaultTokenFile atomic.Pointer[string]
 
 	ctx      context.Context // ends with Close

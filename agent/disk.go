@@ -204,6 +204,14 @@ func (d *disk) failure() string {
 	return cmp.Or(d.state.Problem(), d.facts.Problem(), d.services.Problem(), probe)
 }
 
+// compactionFailure returns why a snapshot could not be written, or the empty string.
+func (d *disk) compactionFailure() string {
+	if d.opened == nil {
+		return ""
+	}
+	return cmp.Or(d.state.CompactionProblem(), d.facts.CompactionProblem(), d.services.CompactionProblem())
+}
+
 // unsaved returns why a change would not reach the disk now; empty if it would.
 func (d *disk) unsaved() string {
 	if err := d.watch().Err(); err != nil {

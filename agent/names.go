@@ -6,16 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/dns"
 	"github.com/hearsay-gossip/hearsay/agent/internal/dnsaddr"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/errno"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 )
 
 const (
@@ -50,6 +53,27 @@ func (a *Agent) serveNames(ctx context.Context) error {
 		return nil
 	}
 	return explainBind("dns", addr, err)
+}
+
+// dnsFailure returns why the agent does not serve DNS although it should, or the empty string.
+func (a *Agent) dnsFailure() string {
+	switch {
+	case a.dns != nil:
+		return hinge.Open(a.dns).Failure(a.dns)
+	case a.cfg.DNS == NoDNS || a.sharesHost():
+		return ""
+	}
+	return "the DNS server is not running, because " + DefaultDNS + " was in use when the agent started"
+}
+
+// sharesHost reports whether the agent is evidently one of several agents on its host. Only one of them can have the default DNS address.
+func (a *Agent) sharesHost() bool {
+	self := a.node.Self().Addr
+	isNeighbor := func(m hearsay.Member) bool {
+		ip := m.Addr.Addr()
+		return m.Addr != self && (ip == self.Addr() || ip.IsLoopback())
+	}
+	return self.Port() != hearsay.DefaultPort || slices.ContainsFunc(a.node.Members(), isNeighbor)
 }
 
 // mayServeNames reports whether the catalog is good enough for DNS. With a limit on its age the agent

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
@@ -67,7 +68,31 @@ func (a *Agent) Reload(r Reload) error {
 			errs = append(errs, fmt.Errorf("%w: %s stays in force, since the settings are empty or not all of them were applied", ErrConfig, t.name))
 		}
 	}
+	if !whole && a.reloadFaults.rechecking.CompareAndSwap(false, true) {
+		a.running.Go(a.recheckUntilValid)
+	}
 	return errors.Join(errs...)
+}
+
+// reloadFaults holds the lasting faults that reloads have revealed.
+type reloadFaults struct {
+	rechecking atomic.Bool            // recheckUntilValid is running
+	start      atomic.Pointer[string] // why the next start would fail
+	seeds      atomic.Pointer[string] // why the new seeds cannot be joined
+}
+
+// recheckUntilValid tracks whether the agent could start again after a failed reload. The operator may correct
+// the mistake without another reload. A valid change that only needs a restart is not a fault.
+func (a *Agent) recheckUntilValid() {
+	defer a.reloadFaults.rechecking.Store(false)
+	defer a.reloadFaults.start.Store(nil)
+	for sleep.For(a.ctx, problem.Every) {
+		err := a.recheck()
+		if err == nil {
+			return
+		}
+		a.reloadFaults.start.Store(new(err.Error()))
+	}
 }
 
 // Reloaded returns the settings that are in force, of those that may change. Give them to the next
@@ -130,6 +155,8 @@ func (a *Agent) loadToken(file string) error {
 // joinFresh tries seeds until one answers, or another reload replaces the list that they are from.
 func (a *Agent) joinFresh(seeds []string, list *[]string) {
 	const firstPause, longestPause = 250 * time.Millisecond, 5 * time.Second // as for the seeds of a start
+	var failure *string
+	defer func() { a.reloadFaults.seeds.CompareAndSwap(failure, nil) }() // a later reload may have its own failure
 	for pause := firstPause; a.seeds.Load() == list; pause = min(2*pause, longestPause) {
 		ctx, cancel := context.WithTimeout(a.ctx, reloadJoin)
 		contacts, err := a.node.Join(ctx, seeds...)
@@ -138,6 +165,8 @@ func (a *Agent) joinFresh(seeds []string, list *[]string) {
 			a.cfg.Logger.Info("new seeds joined", "contacts", contacts)
 			return
 		}
+		failure = new("the seeds that a reload has added do not respond: " + err.Error())
+		a.reloadFaults.seeds.Store(failure)
 		if pause == firstPause {
 			a.cfg.Logger.Warn("new seeds do not answer", "seeds", seeds, "err", err)
 		}

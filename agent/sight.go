@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -10,9 +11,11 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/backup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
+	"github.com/hearsay-gossip/hearsay/internal/agent/memory"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/hang"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -37,6 +40,7 @@ type reads struct {
 type keyState struct {
 	accepted int
 	age      time.Duration
+	failure  string
 }
 
 // parts is what the list of problems needs of the node and the catalog. It is read in one go, since
@@ -48,6 +52,26 @@ type parts struct {
 	held   int
 	// reported are the paths that other members have found broken.
 	reported []problem.Path
+
+	records    problem.Records
+	federation problem.Federation
+}
+
+func (a *Agent) readParts() parts {
+	p := parts{stats: a.node.Stats(), lag: a.node.Lag().Problem(), broken: a.node.BrokenPaths(), held: a.catalog.Held(), reported: reportedPaths(a.node)}
+	services := hinge.Open(a.catalog)
+	p.records = problem.Records{
+		PublishFailure: services.PublishFailure(a.catalog),
+		Unreadable:     append(services.Unreadable(a.catalog), a.queries.Unreadable()...),
+		QueryConflicts: a.queries.Conflicts(),
+	}
+	if a.tokens != nil {
+		p.records.Unreadable = append(p.records.Unreadable, a.tokens.Unreadable()...)
+	}
+	if f := a.federation; f != nil {
+		p.federation = problem.Federation{Misnamed: f.Misnamed(), LinkFaults: f.LinkFaults(), Primary: f.Primary(), CopyFailure: f.CopyFailure()}
+	}
+	return p
 }
 
 // startProblems makes the list of problems, which needs all parts but the HTTP interface.
@@ -55,21 +79,20 @@ func (a *Agent) startProblems() {
 	const node, services = "the loop of the node", "the catalog"
 	w := &a.watches
 	a.reads = reads{
-		stats:     hang.Latest(&w.agent, node, a.stats),
-		lag:       hang.Latest(&w.agent, node, a.node.Lag),
-		published: hang.Latest(&w.agent, node, func() []api.AgentProblem { return publishedProblems(a.node) }),
-		held:      hang.Latest(&w.agent, services, a.catalog.Held),
-		tallies:   hang.Latest(&w.agent, services, a.catalog.Tallies),
-		checks:    hang.Latest(&w.agent, services, a.catalog.Statuses),
-		parts: hang.Latest(&w.agent, "the loop of the node, or the catalog,", func() parts {
-			return parts{a.node.Stats(), a.node.Lag().Problem(), a.node.BrokenPaths(), a.catalog.Held(), reportedPaths(a.node)}
-		}),
+		stats:        hang.Latest(&w.agent, node, a.stats),
+		lag:          hang.Latest(&w.agent, node, a.node.Lag),
+		published:    hang.Latest(&w.agent, node, func() []api.AgentProblem { return publishedProblems(a.node) }),
+		held:         hang.Latest(&w.agent, services, a.catalog.Held),
+		tallies:      hang.Latest(&w.agent, services, a.catalog.Tallies),
+		checks:       hang.Latest(&w.agent, services, a.catalog.Statuses),
+		parts:        hang.Latest(&w.agent, "the loop of the node, or the catalog,", a.readParts),
 		keys:         func() keyState { return keyState{} },
 		certificates: func() []telemetry.Certificate { return nil },
 	}
 	if a.keys != nil {
 		a.reads.keys = hang.Latest(&w.files, "a read of the ring keys", func() (k keyState) {
 			k.accepted, k.age = a.keyAge()
+			k.failure = hinge.Open(a.keys).Failure(a.keys)
 			return k
 		})
 	}
@@ -102,7 +125,10 @@ func (a *Agent) sight() *problem.Sight {
 	s.BackupDue = backup.Due(a.node)
 	s.KeyFile, s.TLSFailure = a.ringFiles.outdatedFile(), a.certs.refusal()
 	s.KeyUnconfirmed = a.keyUnconfirmed()
+	s.KeyFailure = keys.failure
+	s.Records, s.Federation = p.records, p.federation
 	a.seeNode(s, &p.stats)
+	a.seeHost(s)
 	for _, c := range a.reads.certificates() {
 		s.Certificates = append(s.Certificates, problem.Certificate(c))
 	}
@@ -115,10 +141,24 @@ func (a *Agent) sight() *problem.Sight {
 	return s
 }
 
+// seeHost adds the faults of the process, its files and its listeners.
+func (a *Agent) seeHost(s *problem.Sight) {
+	s.ExhaustedMemory = memory.ExhaustedLimit()
+	s.CompactionFailure = a.disk.compactionFailure()
+	s.DNSFailure = a.dnsFailure()
+	s.TLSFlaw = cmp.Or(a.certs.server.Flaw(), a.certs.checks.Flaw(), a.certs.gateway.Flaw())
+	s.StartFailure = *cmp.Or(a.reloadFaults.start.Load(), new(string))
+	for reason, count := range a.http.Refused() {
+		if reason != "tls_handshake" { // any client can cause a failed handshake
+			s.RefusedClients += count
+		}
+	}
+}
+
 // seeNode adds what follows from the statistics and the members of the node.
 func (a *Agent) seeNode(s *problem.Sight, stats *hearsay.Stats) {
 	s.JoinProblem, s.Deaf, s.LostTogether, s.Twin = stats.JoinProblem, stats.Deaf, stats.Missing, stats.Twin
-	s.SeedProblem = stats.SeedProblem
+	s.SeedProblem = cmp.Or(stats.SeedProblem, *cmp.Or(a.reloadFaults.seeds.Load(), new(string)))
 	s.OldRelease = stats.OldRelease
 	s.Overloaded, s.OverloadCause = stats.Congestion.Overloaded, stats.Congestion.Cause
 	s.WrongClocks, s.LocalHealth, s.PercentFull, s.Misplaced = stats.WrongClocks, stats.Health, stats.Shared.PercentFull, stats.Misplaced

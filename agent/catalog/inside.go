@@ -12,3 +12,19 @@ var _ = Catalog{}.hinged // only other packages use it, which the linter cannot 
 // StartUnpublished is [Start], but keeps the services of this node from other members until [Own.Run], so that the
 // caller can bring the saved ones up to date first.
 func (inside) StartUnpublished(cfg Config) (*Catalog, error) { return startCatalog(cfg, true) }
+
+// PublishFailure returns why the services of this node are not published, or the empty string.
+func (inside) PublishFailure(c *Catalog) string {
+	r := c.Reader
+	return read(r.common, r.machine.PublishFailure)
+}
+
+// Unreadable describes the records that the catalog cannot decode.
+func (inside) Unreadable(c *Catalog) []string {
+	r := c.Reader
+	all := read(r.common, r.machine.UnreadableExternals)
+	for _, name := range read(r.common, r.machine.UnreadableMembers) {
+		all = append(all, "the services of "+name)
+	}
+	return all
+}

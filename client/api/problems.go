@@ -39,24 +39,33 @@ const (
 	ProblemStoreNearlyFull       ProblemCode = "store-nearly-full"
 	ProblemLastResort            ProblemCode = "last-resort"
 	ProblemBackupOverdue         ProblemCode = "backup-overdue"
+	ProblemLinkFailing           ProblemCode = "link-failing"
+	ProblemReplicationFailing    ProblemCode = "acl-replication-failing"
+	ProblemDatacenterMismatch    ProblemCode = "datacenter-mismatch"
+	ProblemServicesUnpublished   ProblemCode = "services-unpublished"
+	ProblemRecordUnreadable      ProblemCode = "record-unreadable"
+	ProblemQueryConflict         ProblemCode = "query-conflict"
 )
 
 // The codes for the host and the process.
 const (
-	ProblemAgentHung        ProblemCode = "agent-hung"
-	ProblemDiskHung         ProblemCode = "disk-hung"
-	ProblemDiskFailing      ProblemCode = "disk-failing"
-	ProblemAuditLogHung     ProblemCode = "audit-log-hung"
-	ProblemAuditLogFailing  ProblemCode = "audit-log-failing"
-	ProblemTokenInvalid     ProblemCode = "token-invalid"
-	ProblemLogHung          ProblemCode = "log-hung"
-	ProblemServiceFiles     ProblemCode = "service-files-invalid"
-	ProblemFilesHung        ProblemCode = "files-hung"
-	ProblemClockWrong       ProblemCode = "clock-wrong"
-	ProblemMemberClockWrong ProblemCode = "member-clock-wrong"
-	ProblemOverloaded       ProblemCode = "overloaded"
-	ProblemSlow             ProblemCode = "slow"
-	ProblemDegraded         ProblemCode = "degraded"
+	ProblemAgentHung            ProblemCode = "agent-hung"
+	ProblemDiskHung             ProblemCode = "disk-hung"
+	ProblemDiskFailing          ProblemCode = "disk-failing"
+	ProblemAuditLogHung         ProblemCode = "audit-log-hung"
+	ProblemAuditLogFailing      ProblemCode = "audit-log-failing"
+	ProblemTokenInvalid         ProblemCode = "token-invalid"
+	ProblemLogHung              ProblemCode = "log-hung"
+	ProblemServiceFiles         ProblemCode = "service-files-invalid"
+	ProblemFilesHung            ProblemCode = "files-hung"
+	ProblemClockWrong           ProblemCode = "clock-wrong"
+	ProblemMemberClockWrong     ProblemCode = "member-clock-wrong"
+	ProblemOverloaded           ProblemCode = "overloaded"
+	ProblemSlow                 ProblemCode = "slow"
+	ProblemDegraded             ProblemCode = "degraded"
+	ProblemMemoryLow            ProblemCode = "memory-low"
+	ProblemConnectionsExhausted ProblemCode = "connections-exhausted"
+	ProblemDNSUnavailable       ProblemCode = "dns-unavailable"
 )
 
 // The codes for identities, keys and certificates.
@@ -73,6 +82,7 @@ const (
 	ProblemCertificateUnusable ProblemCode = "certificate-unusable"
 	ProblemKeyFileOutdated     ProblemCode = "key-file-outdated"
 	ProblemCertificateExpired  ProblemCode = "certificate-expired"
+	ProblemTLSFileFlawed       ProblemCode = "tls-file-flawed"
 )
 
 // The values of [AgentProblem.Severity].
@@ -114,7 +124,8 @@ type Finding struct {
 	Reported bool `json:"reported"`
 }
 
-// The codes of findings. Only FindingSeedUnusable can be a problem, too. Findings also have the codes of problems.
+// The codes of findings. FindingSeedUnusable, FindingKeysDiffer, FindingDiskLow and FindingCannotStart can be problems, too.
+// Findings also have the codes of problems.
 const (
 	FindingUnreachable    ProblemCode = "unreachable"
 	FindingWrongPeer      ProblemCode = "wrong-peer"

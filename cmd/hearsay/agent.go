@@ -147,6 +147,8 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 		if limit := memory.FollowCgroup(os.DirFS("/"), cfg.Logger); limit != memory.Unlimited {
 			cfg.Logger.Info("using the memory limit of the cgroup", "bytes", limit)
 		}
+	} else {
+		memory.WatchCgroup(os.DirFS("/"), cfg.Logger)
 	}
 	for _, name := range unknownVariables(t) {
 		cfg.Logger.Warn("environment variable is not a setting", "name", name)

@@ -96,6 +96,7 @@ var faults = []fault{
 		c hearsay_problem{code="clock-wrong",severity="warning"} 1
 		abde hearsay_problem{code="member-clock-wrong",severity="warning"} 1`, []string{"HearsayClockWrong c"}},
 	{"a full store", `abcde hearsay_problem{code="store-nearly-full",severity="warning"} 1`, []string{"HearsayProblem store-nearly-full"}},
+	{"short memory", `c hearsay_problem{code="memory-low",severity="warning"} 1`, []string{"HearsayProblem c memory-low"}},
 	{"a problem of a later release", `c hearsay_problem{code="fan-broken",severity="warning"} 1`, []string{"HearsayProblem c fan-broken"}},
 	{"an old key", "abcde hearsay_ring_key_age_seconds 40000000", []string{"HearsayKeyOld"}},
 	{"a key rotation has outdated all files", `abcde hearsay_problem{code="key-file-outdated",severity="warning"} 1`, []string{"HearsayProblem key-file-outdated"}},

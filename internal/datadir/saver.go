@@ -54,6 +54,7 @@ type Saver struct {
 
 	saves, failures atomic.Uint64
 	problem         atomic.Pointer[string]
+	uncompacted     atomic.Pointer[string] // see CompactionProblem
 }
 
 func newSaver(store *snapshot.Log, cfg Config) *Saver {
@@ -241,7 +242,11 @@ func (s *Saver) saveWhole(state records) error {
 		return ErrUnknown
 	}
 	s.awaitCompaction()
-	return s.store.Save(state)
+	err := s.store.Save(state)
+	if err == nil {
+		s.uncompacted.Store(nil)
+	}
+	return err
 }
 
 // compact saves changes, and begins to write the snapshot to which they lead.
@@ -257,10 +262,16 @@ func (s *Saver) compact(changes, state records) error {
 		if err := finish(); err != nil {
 			s.failures.Add(1)
 			s.log.Warn("cannot compact the saved changes; nothing is lost", "err", err)
+			s.uncompacted.Store(new(err.Error()))
+			return
 		}
+		s.uncompacted.Store(nil)
 	}()
 	return nil
 }
+
+// CompactionProblem returns why the last compaction has failed. It is empty if a snapshot has been written since.
+func (s *Saver) CompactionProblem() string { return *cmp.Or(s.uncompacted.Load(), new(string)) }
 
 func (s *Saver) compacting() bool {
 	select {

@@ -78,6 +78,8 @@ type directory struct {
 	// unreachable then, and not unknown.
 	best   map[string]linkState
 	warned map[string]bool // other names that members have for this datacenter; only for follow
+
+	misnamed sync.Map // the datacenter name, by node ID, of each agent whose name differs from own
 }
 
 // follow keeps the directory up to date until its context ends.
@@ -113,7 +115,14 @@ func (d *directory) read(id member.NodeID) {
 	m, known := d.node.LookupID(id)
 	meta := d.node.LastMetaOf(id)
 	name := string(meta[services.DatacenterKey])
-	if isAgent := meta[services.VersionKey] != nil; known && m.Live() && isAgent && name != d.own && !d.warned[name] {
+	isAgent := meta[services.VersionKey] != nil
+	isMisnamed := known && isAgent && name != d.own
+	if isMisnamed {
+		d.misnamed.Store(id, name)
+	} else {
+		d.misnamed.Delete(id)
+	}
+	if isMisnamed && m.Live() && !d.warned[name] {
 		d.warned[name] = true
 		d.log.Warn("a member has another datacenter name; give all agents of a cluster the same one", "datacenter", d.own, "peer", m.Name, "other", name)
 	}

@@ -56,6 +56,7 @@ type peer struct {
 	trips   []time.Duration
 	cutOff  bool // by its last probe
 	problem string
+	renewal string // why the connection still uses an outdated certificate
 }
 
 // linkPath is a connection, for as long as the remote gateway stays current, or stays stale. Its end makes
@@ -103,6 +104,9 @@ func (l *link) connect(ctx context.Context, p *peer) error {
 		l.prove(ctx, p, c, resp, begun)
 		theirs := resp.Header.Get(certHeader)
 		outdated := c.ours != certificateOf(l.files.Client()) || (theirs != "" && theirs != c.theirs)
+		if !outdated {
+			l.noteRenewal(p, "")
+		}
 		if outdated && time.Since(renewed) >= bulkTimeout {
 			c, renewed = l.renew(ctx, p, c), time.Now()
 		}
@@ -124,6 +128,7 @@ func (l *link) renew(ctx context.Context, p *peer, old *conn) *conn {
 	}
 	if err != nil {
 		l.log.Warn("the link cannot use a new certificate, and keeps the old one", "datacenter", l.name, "addr", p.addr, "err", problemOf(err))
+		l.noteRenewal(p, "a new certificate cannot be used: "+problemOf(err))
 		return old
 	}
 	l.running.Go(func() {
@@ -133,6 +138,12 @@ func (l *link) renew(ctx context.Context, p *peer, old *conn) *conn {
 		_ = old.http.Close() // nothing uses it
 	})
 	return c
+}
+
+func (l *link) noteRenewal(p *peer, failure string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p.renewal = failure
 }
 
 // hasBetter notes whether a remote gateway is cut off or stale, and reports whether another should be

@@ -15,8 +15,12 @@ type hierarchy struct {
 	limits     []string
 }
 
+// statistics is a file with a name and a number in each line. The other files contain only a limit.
+const statistics = "memory.stat"
+
 var hierarchies = []hierarchy{
-	{filesystem: "cgroup", controller: "memory", limits: []string{"memory.limit_in_bytes"}},
+	// The statistics include the limits of ancestors that a container cannot see, such as the limit of an ECS task.
+	{filesystem: "cgroup", controller: "memory", limits: []string{"memory.limit_in_bytes", statistics}},
 	// Above memory.high a process is not killed, but throttled.
 	{filesystem: "cgroup2", limits: []string{"memory.max", "memory.high"}},
 }
@@ -40,7 +44,12 @@ func limitFiles(root fs.FS) (files []string) {
 func lowestLimit(root fs.FS, files []string) int64 {
 	lowest := Unlimited
 	for _, name := range files {
-		limit, err := strconv.ParseInt(read(root, name), 10, 64) // fails for "max"
+		text := read(root, name)
+		if path.Base(name) == statistics {
+			_, text, _ = strings.Cut(text, "hierarchical_memory_limit ")
+			text, _, _ = strings.Cut(text, "\n")
+		}
+		limit, err := strconv.ParseInt(text, 10, 64) // fails for "max"
 		if err == nil && limit > 0 && limit < limitMax {
 			lowest = min(lowest, limit)
 		}

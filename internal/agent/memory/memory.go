@@ -37,19 +37,24 @@ func CacheSize(full int) int {
 	return int(int64(full) * min(debug.SetMemoryLimit(-1), ample) / ample)
 }
 
-// short belongs to the process, as the soft limit does.
-var short atomic.Bool
+// exhausted is the result of [ExhaustedLimit]. It belongs to the process, as the soft limit does.
+var exhausted atomic.Int64
 
 // IsShort reports whether the last garbage collection has left more than the cgroup has room for beside the reserve.
-func IsShort() bool { return short.Load() }
+func IsShort() bool { return ExhaustedLimit() > 0 }
+
+// ExhaustedLimit returns the limit of the cgroup in bytes while memory is short, and otherwise 0.
+func ExhaustedLimit() int64 { return exhausted.Load() }
 
 // FollowCgroup sets the soft limit by that of the process's cgroup, now and after each garbage collection until the
 // process ends. root is the root of the file system. It returns the present limit of the cgroup in bytes.
 func FollowCgroup(root fs.FS, log *slog.Logger) int64 {
-	files := limitFiles(root)
-	limit := lowestLimit(root, files)
-	follower{root: root, files: files, log: log, limit: limit, read: time.Now()}.adjust()
-	return limit
+	return follower{root: root, log: log, setsSoftLimit: true}.start()
+}
+
+// WatchCgroup is like [FollowCgroup] for a process whose operator has chosen the soft limit. It only detects that memory is short.
+func WatchCgroup(root fs.FS, log *slog.Logger) {
+	follower{root: root, log: log}.start()
 }
 
 type follower struct {
@@ -59,6 +64,16 @@ type follower struct {
 	warned time.Time
 	limit  int64     // of the cgroup
 	read   time.Time // when that was read
+
+	setsSoftLimit bool
+	recheck       *time.Timer // forces the next collection while memory is short
+}
+
+func (f follower) start() (limit int64) {
+	f.files = limitFiles(f.root)
+	f.limit, f.read = lowestLimit(f.root, f.files), time.Now()
+	f.adjust()
+	return f.limit
 }
 
 func (f follower) adjust() {
@@ -67,12 +82,23 @@ func (f follower) adjust() {
 	}
 	live, overhead := usage()
 	soft := softLimit(f.limit, live, overhead)
-	short.Store(soft > softLimit(f.limit, 0, 0))
+	if f.recheck != nil {
+		f.recheck.Stop()
+	}
+	if soft > softLimit(f.limit, 0, 0) {
+		exhausted.Store(f.limit)
+		// An idle process collects only every two minutes, and would report a brief peak for that long.
+		f.recheck = time.AfterFunc(rereadAfter, runtime.GC)
+	} else {
+		exhausted.Store(0)
+	}
 	if IsShort() && time.Since(f.warned) >= warnEvery {
 		f.warned = time.Now()
 		f.log.Warn("memory is nearly used up: raise the limit of the cgroup", "limit", f.limit, "used", live+overhead)
 	}
-	debug.SetMemoryLimit(soft)
+	if f.setsSoftLimit {
+		debug.SetMemoryLimit(soft)
+	}
 	runtime.AddCleanup(new(*byte), follower.adjust, f) // nothing refers to the object, so the next collection frees it
 }
 

@@ -40,6 +40,8 @@ func TestTheLowestLimitAboveTheProcessCounts(t *testing.T) {
 		"a space":               {host("0::/", `1 1 0:1 / /c\040g rw - cgroup2 none rw`, "c g/memory.max=100"), 100},
 		"both versions":         {host("5:cpu:/\n4:memory:/docker/1f\n0::/", mountV1+mountV2, "mem/memory.limit_in_bytes=100"), 100},
 		"no limit in version 1": {host("4:memory:/docker/1f", mountV1, "mem/memory.limit_in_bytes=9223372036854771712"), Unlimited},
+		"an invisible parent":   {host("4:memory:/docker/1f", mountV1, "mem/memory.limit_in_bytes=100,mem/memory.stat=cache 1\nhierarchical_memory_limit 70\nrss 2"), 70},
+		"no limit in a parent":  {host("4:memory:/docker/1f", mountV1, "mem/memory.stat=hierarchical_memory_limit 9223372036854771712"), Unlimited},
 		"another container":     {host("4:memory:/docker/1f2", mountV1, "mem/memory.limit_in_bytes=100"), Unlimited},
 		"nonsense":              {host("0\n0::/", "1 - cgroup2\n"+mountV2, "cg/memory.max=-1,cg/memory.high="), Unlimited},
 	} {

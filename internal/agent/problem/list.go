@@ -30,7 +30,7 @@ type List struct {
 	// against a patience: what was under way meanwhile had no chance to end.
 	awake time.Time
 
-	misplaced, foreign counter
+	misplaced, foreign, refusing counter
 }
 
 // track follows the findings of one kind.
@@ -52,6 +52,7 @@ func (l *List) Step(s *Sight) (changes Changes) {
 	}
 	l.last = s.Now
 	s.misplaced, s.foreign = l.misplaced.rising(s.Now, s.Misplaced), l.foreign.rising(s.Now, s.Foreign)
+	s.refusing = l.refusing.rising(s.Now, s.RefusedClients)
 	for i := range Kinds {
 		before := l.tracks[i].problem
 		now := l.tracks[i].step(&Kinds[i], s, l.awake)

@@ -96,6 +96,7 @@ var faults = map[api.ProblemCode]struct {
 		s.Freshness = view.Freshness{Age: s.Now.Sub(begin), Cause: view.StaleBehind, Behind: []member.NodeID{c}}
 	}},
 	api.ProblemDatacenterUnreachable: {"reaches us (refused)", func(s *Sight) {
+		s.Federation = Federation{LinkFaults: map[string][]string{"us": {"g"}}, Primary: "us", CopyFailure: "refused"} // no further problems
 		s.Links = []api.Link{
 			{Datacenter: "eu", State: api.LinkUp}, {Datacenter: "eu", State: api.LinkDown}, {Datacenter: "us", State: api.LinkDown, Problem: "refused"},
 		}
@@ -125,6 +126,20 @@ var faults = map[api.ProblemCode]struct {
 	api.ProblemBackupOverdue:      {"by 2026-01-01T00:00:00Z", func(s *Sight) { s.BackupDue = begin }},
 	api.ProblemAddressUnreachable: {"another address", func(s *Sight) { s.Misplaced = uint64(s.Now.Unix()) }},
 	api.ProblemForeignTraffic:     {"another ring key", func(s *Sight) { s.Foreign = uint64(s.Now.Unix()) }},
+
+	api.ProblemMemoryLow:            {"64 MiB", func(s *Sight) { s.ExhaustedMemory = 64 << 20 }},
+	api.ProblemConnectionsExhausted: {"HTTP clients", func(s *Sight) { s.RefusedClients = uint64(s.Now.Unix()) }},
+	api.ProblemDNSUnavailable:       {"in use", func(s *Sight) { s.DNSFailure = "in use" }},
+	api.ProblemTLSFileFlawed:        {"not secret", func(s *Sight) { s.TLSFlaw = "not secret" }},
+	api.ProblemLinkFailing:          {"link to g", func(s *Sight) { s.Federation.LinkFaults = map[string][]string{"us": {"g"}} }},
+	api.ProblemReplicationFailing:   {"status 403", func(s *Sight) { s.Federation.CopyFailure = "status 403" }},
+	api.ProblemDatacenterMismatch:   {"agent: b", func(s *Sight) { s.Federation.Misnamed = []string{"b"} }},
+	api.ProblemServicesUnpublished:  {"full", func(s *Sight) { s.Records.PublishFailure = "full" }},
+	api.ProblemRecordUnreadable:     {"read policy/1", func(s *Sight) { s.Records.Unreadable = []string{"policy/1"} }},
+	api.ProblemQueryConflict:        {"names: q", func(s *Sight) { s.Records.QueryConflicts = []string{"q"} }},
+	api.FindingDiskLow:              {"no space", func(s *Sight) { s.CompactionFailure = "no space" }},
+	api.FindingCannotStart:          {"no such file", func(s *Sight) { s.StartFailure = "no such file" }},
+	api.FindingKeysDiffer:           {"read-only", func(s *Sight) { s.KeyFailure = "read-only" }},
 }
 
 func TestEachFaultIsListedAfterItsPatienceAndLoggedOnce(t *testing.T) {

@@ -33,6 +33,16 @@ func foundIf(holds bool, format string, args ...any) finding {
 	return found(format, args...)
 }
 
+// foundFailure returns a finding that gives an effect and its reason, unless the reason is empty.
+func foundFailure(effect, reason string) finding {
+	return foundIf(reason != "", "%s: %s", effect, reason)
+}
+
+// foundAny returns a finding that lists some items after a text, unless there are no items.
+func foundAny(text string, items []string) finding {
+	return foundIf(len(items) > 0, "%s%s", text, listed(items))
+}
+
 const (
 	// namesMax is how many names a cause lists.
 	namesMax = 5
@@ -192,8 +202,8 @@ func foreignTraffic(s *Sight) finding {
 	return foundIf(s.foreign, "this agent keeps getting packets that are encrypted with another ring key")
 }
 
-// datacenterUnreachable finds the datacenters to which the links of all gateways are down.
-func datacenterUnreachable(s *Sight) finding {
+// unreachableDatacenters returns the datacenters to which the links of all gateways are down, each with a reason.
+func (s *Sight) unreachableDatacenters() map[string]string {
 	reasons := make(map[string]string)
 	for _, l := range s.Links {
 		if l.State == api.LinkDown {
@@ -205,11 +215,82 @@ func datacenterUnreachable(s *Sight) finding {
 			delete(reasons, l.Datacenter)
 		}
 	}
+	return reasons
+}
+
+func datacenterUnreachable(s *Sight) finding {
 	var down []string
-	for name, reason := range reasons {
+	for name, reason := range s.unreachableDatacenters() {
 		down = append(down, name+" ("+reason+")")
 	}
 	return foundIf(len(down) > 0, "no gateway reaches %s", listed(down))
+}
+
+// linkFailing leaves out unreachable datacenters, which are a problem of their own.
+func linkFailing(s *Sight) finding {
+	var all []string
+	unreachable := s.unreachableDatacenters()
+	for name, faults := range s.Federation.LinkFaults {
+		if _, isUnreachable := unreachable[name]; !isUnreachable {
+			all = append(all, faults...)
+		}
+	}
+	return foundAny("this gateway has a faulty link to ", all)
+}
+
+// replicationFailing leaves out an unreachable primary datacenter for the same reason.
+func replicationFailing(s *Sight) finding {
+	f := &s.Federation
+	_, isUnreachable := s.unreachableDatacenters()[f.Primary]
+	return foundIf(f.CopyFailure != "" && !isUnreachable, "policies and tokens are not copied from %s: %s", f.Primary, f.CopyFailure)
+}
+
+func datacenterMismatch(s *Sight) finding {
+	return foundAny("members have another datacenter name than this agent: ", s.Federation.Misnamed)
+}
+
+func servicesUnpublished(s *Sight) finding {
+	return foundFailure("the services of this agent are not published", s.Records.PublishFailure)
+}
+
+func recordUnreadable(s *Sight) finding {
+	return foundAny("this agent cannot read ", s.Records.Unreadable)
+}
+
+func queryConflict(s *Sight) finding {
+	return foundAny("prepared queries are ignored, because other queries have their names: ", s.Records.QueryConflicts)
+}
+
+func memoryLow(s *Sight) finding {
+	return foundIf(s.ExhaustedMemory > 0, "the agent has nearly used up its memory limit of %d MiB", s.ExhaustedMemory>>20)
+}
+
+func connectionsExhausted(s *Sight) finding {
+	return foundIf(s.refusing, "the agent keeps refusing HTTP clients, because too many connections or files are open")
+}
+
+// compactionFailing leaves out a disk that is listed as failing, which says more.
+func compactionFailing(s *Sight) finding {
+	if s.DiskFailure != "" {
+		return finding{}
+	}
+	return foundFailure("the last snapshot could not be written", s.CompactionFailure)
+}
+
+// cannotStart leaves out an agent with invalid TLS or service files, which are problems of their own.
+func cannotStart(s *Sight) finding {
+	if s.TLSFailure != "" || s.FilesFailure != "" {
+		return finding{}
+	}
+	return foundFailure("the agent would not start again", s.StartFailure)
+}
+
+// keyChangeFailing leaves out an outdated key file, which is a problem of its own.
+func keyChangeFailing(s *Sight) finding {
+	if keyFileOutdated(s).cause != "" {
+		return finding{}
+	}
+	return foundFailure("the agent cannot change its ring keys", s.KeyFailure)
 }
 
 func lastResort(s *Sight) finding {

@@ -55,7 +55,20 @@ type Sight struct {
 	TokenFailure              string // why the default token does not work
 	FilesFailure              string // why the services differ from their files
 	TLSFailure                string // why the files for TLS were not loaded
+	TLSFlaw                   string // what is wrong with the TLS files that are in use
+	CompactionFailure         string // why the last snapshot was not written
+	DNSFailure                string // why DNS is not served
+	StartFailure              string // why the next start would fail
+	KeyFailure                string // why the ring keys cannot be changed
 	Busy                      Busy
+
+	// ExhaustedMemory is the memory limit in bytes, if the agent has nearly reached it.
+	ExhaustedMemory int64
+	// RefusedClients counts the HTTP clients that were turned away for lack of connections since the start.
+	RefusedClients uint64
+
+	Records    Records
+	Federation Federation
 
 	// KeyUnconfirmed is set while the node stays alone until a member answers.
 	KeyUnconfirmed bool
@@ -66,7 +79,22 @@ type Sight struct {
 	KeyFile      OutdatedKeyFile
 	Certificates []Certificate
 
-	misplaced, foreign bool // the counter has risen lately; set by the list
+	misplaced, foreign, refusing bool // the counter has risen lately; set by the list
+}
+
+// Records has the faults of services, tokens and prepared queries.
+type Records struct {
+	PublishFailure string   // why the services of this node are not published
+	Unreadable     []string // the records that cannot be decoded
+	QueryConflicts []string // the queries whose names belong to other queries
+}
+
+// Federation has the faults that concern datacenters.
+type Federation struct {
+	Misnamed    []string            // the members that have another datacenter name
+	LinkFaults  map[string][]string // the faulty links of this gateway, by datacenter
+	Primary     string              // the name of the primary datacenter
+	CopyFailure string              // why this gateway does not copy policies and tokens from the primary
 }
 
 // Busy has the oldest operation that is under way on each resource; zero if there is none.

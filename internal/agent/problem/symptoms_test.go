@@ -124,7 +124,7 @@ func TestSymptomsHaveEachCodeAndAlert(t *testing.T) {
 	}
 	for _, s := range symptoms() {
 		for field := range s {
-			if !slices.Contains([]string{"section", "code", "alert", "log", "means", "do", "see"}, field) {
+			if !slices.Contains([]string{"section", "code", "alert", "log", "exempt", "means", "do", "see"}, field) {
 				t.Errorf("symptoms.txt has an unknown field %q", field)
 			}
 		}
@@ -146,6 +146,16 @@ func TestSymptomsHaveEachWarningOfTheLog(t *testing.T) {
 	for _, begin := range listed { // some messages reach the logger through a variable
 		if !slices.ContainsFunc(texts, func(text string) bool { return strings.HasPrefix(text, begin) }) {
 			t.Errorf("symptoms.txt has the warning %q, which nothing logs", begin)
+		}
+	}
+}
+
+func TestEachWarningIsAProblemUnlessItIsNoLastingFault(t *testing.T) {
+	for _, s := range symptoms() {
+		isProblem := kindOf(api.ProblemCode(s.text("code"))) != nil
+		isExempt := slices.Contains([]string{"event", "setting", "client"}, s.text("exempt"))
+		if len(s["log"]) > 0 && isProblem == isExempt {
+			t.Errorf("the warnings %q need either the code of a problem or an exemption", s["log"])
 		}
 	}
 }

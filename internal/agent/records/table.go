@@ -28,6 +28,8 @@ type Rows[T any] struct {
 	// Index grows when a record changes. It is never 0.
 	Index uint64
 	All   []T // in the order of their keys
+	// Unreadable has the keys of the records that cannot be decoded.
+	Unreadable []string
 
 	byKey map[string]row[T]
 }
@@ -77,6 +79,8 @@ func (t *Table[T]) Rows() *Rows[T] {
 		fresh.byKey[f.Key] = r
 		if r.readable {
 			fresh.All = append(fresh.All, r.value)
+		} else {
+			fresh.Unreadable = append(fresh.Unreadable, f.Key)
 		}
 	}
 	t.built.Store(fresh)

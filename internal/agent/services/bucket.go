@@ -50,6 +50,8 @@ type bucket struct {
 	recordsHash, outputHash uint64
 	marksDeleted            bool // they still hold for the records that came with them
 	unshown                 bool // a value was received in this step
+
+	badRecords, badMarks, badOutput bool // the last value of that key could not be read
 }
 
 // receive takes one of the three values; an empty one was deleted. One that cannot be read counts as
@@ -64,6 +66,7 @@ func (b *bucket) receive(prefix string, i int, value []byte, shared *sharer) (er
 		if hash := hashOf(value); hash != b.recordsHash {
 			b.recordsHash = hash
 			c.records, err = decodeRecords(value, i, shared)
+			b.badRecords = err != nil
 			if b.marksDeleted {
 				c.marks = nil
 			}
@@ -73,12 +76,17 @@ func (b *bucket) receive(prefix string, i int, value []byte, shared *sharer) (er
 		if !b.marksDeleted || len(c.records) == 0 {
 			c.marks, err = decodeByCheck(value, shared, parseMark)
 		}
+		b.badMarks = err != nil
 	case outputPrefix:
 		b.outputHash = hashOf(value)
 		c.output, err = decodeByCheck(value, shared, parseOutput)
+		b.badOutput = err != nil
 	}
 	return err
 }
+
+// isUnreadable reports whether a received value could not be read. b may be nil.
+func (b *bucket) isUnreadable() bool { return b != nil && (b.badRecords || b.badMarks || b.badOutput) }
 
 // whole reports whether the received values belong together.
 func (b *bucket) whole() bool {

@@ -49,7 +49,8 @@ type externals struct {
 	hosts *hosts
 
 	byName     map[string]*externalFacts
-	datacenter string // see [Config]
+	unreadable map[string]string // the node's name for each key whose fact cannot be read
+	datacenter string            // see [Config]
 }
 
 type externalNode struct {
@@ -286,4 +287,11 @@ func externalID(name string) string {
 }
 
 // Externals returns the names of the nodes from outside that facts are about.
-func (s *externals) Externals() []string { return sortedKeys(s.byName) }
+func (s *externals) Externals() []string {
+	names := sortedKeys(s.byName)
+	for _, key := range s.UnreadableExternals() {
+		names = append(names, s.unreadable[key])
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

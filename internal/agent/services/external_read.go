@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"iter"
+	"maps"
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -52,6 +53,7 @@ func (s *externals) decodeExternal(name string, f *view.Fact) (p externalPart, g
 		group = bucketOf(p.check.ServiceID)
 	}
 	if err != nil {
+		s.unreadable[f.Key] = name
 		s.note(Note{Kind: Unreadable, Node: name, Text: f.Key + ": " + err.Error()})
 	}
 	return p, group, ok && err == nil
@@ -65,6 +67,7 @@ func (s *externals) take(name string, f *view.Fact) {
 		delete(x.groupOf, f.Key)
 		x.changed = append(x.changed, was)
 	}
+	delete(s.unreadable, f.Key)
 	p, group, ok := s.decodeExternal(name, f)
 	if !ok {
 		return
@@ -84,6 +87,7 @@ func (s *externals) factsOf(name string) *externalFacts {
 
 // ReadExternal reads a node from outside anew, from all facts about it.
 func (s *externals) ReadExternal(name string, facts iter.Seq[view.Fact]) {
+	maps.DeleteFunc(s.unreadable, func(_, node string) bool { return node == name })
 	for _, key := range sortedKeys(s.factsOf(name).groupOf) {
 		s.take(name, &view.Fact{Key: key})
 	}
@@ -168,3 +172,6 @@ func contentOf(group map[string]externalPart) *content {
 	}
 	return c
 }
+
+// UnreadableExternals returns the sorted keys of the facts about external nodes that cannot be read.
+func (s *externals) UnreadableExternals() []string { return sortedKeys(s.unreadable) }

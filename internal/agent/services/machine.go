@@ -75,7 +75,7 @@ func (m *Machine) connect(cfg *Config) {
 	h := &hosts{step: s, indexes: x, listings: l, guard: cfg.Guard, byAddr: make(map[netip.AddrPort][]*host), byKey: make(map[string]*host), byName: make(map[string][]*host), byID: make(map[string][]*host)}
 	m.reader = &reader{indexes: x, listings: l, hosts: h}
 	m.standIn = &standIn{indexes: x, listings: l, hosts: h}
-	m.externals = &externals{step: s, hosts: h, byName: make(map[string]*externalFacts)}
+	m.externals = &externals{step: s, hosts: h, byName: make(map[string]*externalFacts), unreadable: make(map[string]string)}
 
 	r := &registry{entries: map[string]*entry{"": newEntry(new(Service))}, checks: make(map[string]*ownCheck), standing: make(map[string]standing)}
 	m.outbox = &outbox{step: s, hosts: h, registry: r, hashes: make(map[string]uint64), others: make(map[string]bool)}

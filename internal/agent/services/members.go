@@ -3,6 +3,7 @@ package services
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -31,6 +32,8 @@ type members struct {
 	shared     sharer
 	changed    []*host // whose buckets have received values in this step
 	withheld   []*host // see withheld.go
+
+	sawUnreadable bool // until this is set, no bucket needs to be searched for unreadable values
 }
 
 // OnEvent takes an event of the node. It needs those about flapping members, too. After a
@@ -197,6 +200,7 @@ func (s *members) onKey(h *host, key string, value []byte, deleted bool) {
 func (s *members) receive(h *host, prefix string, i int, value []byte) {
 	b := h.bucket(i)
 	if err := b.receive(prefix, i, value, &s.shared); err != nil {
+		s.sawUnreadable = true
 		s.note(Note{Kind: Unreadable, Node: h.node.Name, Text: keyOf(prefix, i) + ": " + err.Error()})
 	}
 	b.unshown = true
@@ -248,4 +252,18 @@ func (s *members) onPlainKey(h *host, key string, value []byte, deleted bool) {
 		delete(n.Meta, key)
 	}
 	s.hosts.set(h.key, &n, h.reach)
+}
+
+// UnreadableMembers returns the sorted names of the members whose services cannot all be read.
+func (s *members) UnreadableMembers() (names []string) {
+	if !s.sawUnreadable {
+		return nil
+	}
+	for _, h := range s.hosts.byKey { //purity:ok sorted below
+		if slices.ContainsFunc(h.buckets[:], (*bucket).isUnreadable) {
+			names = append(names, h.node.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }

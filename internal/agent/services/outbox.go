@@ -40,6 +40,8 @@ type outbox struct {
 	pause  timer // set while the next round must wait
 	retry  timer
 
+	failure string // see [Machine.PublishFailure]
+
 	hashes map[string]uint64 // of the values that were written, by key
 	others map[string]bool   // the other keys of this node
 }
@@ -148,12 +150,16 @@ func (o *outbox) Wrote(writes []Write) {
 		} else {
 			o.untold = true
 		}
+		o.failure = w.Err.Error()
 		if o.retry.at.IsZero() {
 			o.note(Note{Kind: NotPublished, Text: w.Err.Error()})
 			o.timers.set(&o.retry, o.now.Add(publishRetry))
 		}
 	}
 	o.busy = false
+	if o.retry.at.IsZero() && len(o.dirty) == 0 {
+		o.failure = ""
+	}
 	o.timers.set(&o.pause, o.now.Add(publishPause+time.Duration(size)*time.Second/publishRate))
 }
 
@@ -169,3 +175,6 @@ func (o *outbox) writeAgain() {
 
 // Published reports whether the metadata of this node has all that it offers.
 func (o *outbox) Published() bool { return !o.busy && len(o.dirty)+len(o.failed) == 0 }
+
+// PublishFailure returns why a write has failed. The result is empty again once all writes have succeeded.
+func (o *outbox) PublishFailure() string { return o.failure }

@@ -12,6 +12,8 @@ type set struct {
 	all    []*query // by ID
 	byID   map[string]*query
 	byName map[string]*query // in lower case
+
+	conflicts []string // see [Store.Conflicts]
 }
 
 func newSet(index uint64) *set {

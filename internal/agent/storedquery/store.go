@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -76,12 +77,28 @@ func (s *Store) current() *set {
 	}
 	fresh := newSet(rows.Index)
 	for _, q := range rows.All {
-		if holder := fresh.add(q); holder != nil && (old.byID[q.ID] != q || old.byID[holder.ID] != holder) {
+		holder := fresh.add(q)
+		if holder == nil {
+			continue
+		}
+		fresh.conflicts = append(fresh.conflicts, fmt.Sprintf("%s (%q)", q.ID, q.Name))
+		if old.byID[q.ID] != q || old.byID[holder.ID] != holder {
 			s.cfg.Logger.Warn("two prepared queries have the same name; delete one of them", "name", q.Name, "used", holder.ID, "ignored", q.ID)
 		}
 	}
 	s.built.Store(fresh)
 	return fresh
+}
+
+// Conflicts describes the queries that are ignored because another query has the same name. Do not change the result.
+func (s *Store) Conflicts() []string { return s.current().conflicts }
+
+// Unreadable describes the queries that cannot be decoded.
+func (s *Store) Unreadable() (all []string) {
+	for _, id := range s.queries.Rows().Unreadable {
+		all = append(all, "the prepared query "+id)
+	}
+	return all
 }
 
 // List returns all queries by ID, and an index that grows when one changes.

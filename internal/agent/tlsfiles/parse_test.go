@@ -165,8 +165,16 @@ func TestUsableFilesWithAProblemAreLogged(t *testing.T) {
 	var log bytes.Buffer
 	cfg := files(old.CertFile, old.KeyFile, ca.CertFile)
 	cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
-	_, err := Open(cfg)
+	s, err := Open(cfg)
 	must(t, err)
+	if os.Getuid() >= 0 && !strings.Contains(s.Flaw(), "not secret") {
+		t.Errorf("the flaw is %q", s.Flaw())
+	}
+	must(t, os.Chmod(old.KeyFile, 0o600))
+	must(t, s.Reload())
+	if s.Flaw() != "" {
+		t.Errorf("after chmod, the flaw is %q", s.Flaw())
+	}
 	if !strings.Contains(log.String(), "expired at") || os.Getuid() >= 0 && !strings.Contains(log.String(), "not secret") { // Windows has no modes
 		t.Errorf("the log is %s", &log)
 	}

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -70,6 +71,7 @@ type Store struct {
 	held   *credentials
 
 	problem atomic.Pointer[string] // see Refusal; needs no lock, since a read of the files may hang
+	flaw    atomic.Pointer[string] // see Flaw
 }
 
 // content is what a file held when it was read.
@@ -143,10 +145,14 @@ func (s *Store) current() *credentials {
 // Refusal says why the files were not loaded when they were read last; empty if they are in use.
 func (s *Store) Refusal() string { return *cmp.Or(s.problem.Load(), new(string)) }
 
+// Flaw says what is wrong with the files that are in use, apart from their expiry. It is empty if nothing is wrong.
+func (s *Store) Flaw() string { return *cmp.Or(s.flaw.Load(), new(string)) }
+
 func (s *Store) load() error {
 	err := s.readAndParse()
 	if err == nil {
 		s.problem.Store(nil)
+		s.flaw.Store(new(strings.Join(s.flaws(), "; ")))
 	} else {
 		s.problem.Store(new(err.Error()))
 	}
@@ -253,8 +259,24 @@ func (c Config) parse(from [3][]byte) (_ *credentials, err error) {
 // warn logs what is wrong with files that can be used nevertheless. An agent with an expired
 // certificate still has to start: its gossip and its DNS do not depend on that.
 func (s *Store) warn() {
+	s.inspect(func(err error) { s.cfg.Logger.Warn("problem with a tls file", "err", err) })
+}
+
+var errExpired = errors.New("expired")
+
+func (s *Store) flaws() (all []string) {
+	s.inspect(func(err error) {
+		if !errors.Is(err, errExpired) {
+			all = append(all, err.Error())
+		}
+	})
+	return all
+}
+
+// inspect calls found for each fault of the files that are in use.
+func (s *Store) inspect(found func(error)) {
 	report := func(f File, format string, args ...any) {
-		s.cfg.Logger.Warn("problem with a tls file", "err", f.fail(fmt.Errorf(format, args...)))
+		found(f.fail(fmt.Errorf(format, args...)))
 	}
 	if exposed := s.read[s.cfg.Key.Path].exposed; exposed != "" {
 		report(s.cfg.Key, "the private key is not secret: %s", exposed)
@@ -262,7 +284,7 @@ func (s *Store) warn() {
 	dates := func(f File, all []*x509.Certificate) {
 		for _, c := range all {
 			if s.looked.After(c.NotAfter) {
-				report(f, "the certificate of %q expired at %s", c.Subject, c.NotAfter.Format(time.RFC3339))
+				report(f, "the certificate of %q %w at %s", c.Subject, errExpired, c.NotAfter.Format(time.RFC3339))
 			} else if s.looked.Before(c.NotBefore) {
 				report(f, "the certificate of %q is not valid before %s", c.Subject, c.NotBefore.Format(time.RFC3339))
 			}

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -63,8 +64,9 @@ type Store struct {
 
 	mu         sync.RWMutex
 	directory  *acl.Directory
-	management *acl.Hash // nil: this agent has no token file
-	standard   acl.Hash  // the default token
+	unreadable map[string]bool // the keys of the records that the directory cannot decode
+	management *acl.Hash       // nil: this agent has no token file
+	standard   acl.Hash        // the default token
 	index      uint64
 	changed    chan struct{} // closed and replaced when index grows
 }
@@ -72,7 +74,7 @@ type Store struct {
 // New returns a store. It follows the cluster while [Store.Run] runs.
 func New(cfg Config) *Store {
 	return &Store{
-		cfg: cfg, facts: records.ACL.Facts(cfg.Node), directory: acl.NewDirectory(),
+		cfg: cfg, facts: records.ACL.Facts(cfg.Node), directory: acl.NewDirectory(), unreadable: make(map[string]bool),
 		standard: acl.HashOf(acl.AnonymousSecret), index: uint64(time.Now().UnixMilli()), changed: make(chan struct{}),
 	}
 }
@@ -125,7 +127,11 @@ func (s *Store) read(keys ...string) {
 	set := func(key string) {
 		f, _ := now.Get(key)
 		news, err := s.directory.Set(key, f.Value)
+		if news {
+			delete(s.unreadable, key)
+		}
 		if err != nil {
+			s.unreadable[key] = true
 			s.cfg.Logger.Warn("policy or token cannot be read, and gives no rights", "record", key, "err", err)
 		}
 		changed = changed || news
@@ -139,6 +145,13 @@ func (s *Store) read(keys ...string) {
 	if changed {
 		s.announce()
 	}
+}
+
+// Unreadable returns the sorted keys of the policies, roles and tokens that cannot be decoded.
+func (s *Store) Unreadable() []string {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return slices.Sorted(maps.Keys(s.unreadable))
 }
 
 // announce wakes those who wait for a change. The caller holds the lock.
@@ -216,7 +229,7 @@ func (s *Store) Resolve(secret string) (acl.Grant, error) {
 	}
 	loading := s.Ready()
 	usable := s.mayUse(loading)
-	zone := cmp.Or(s.cfg.Datacenter, s.cfg.Node.Self().Zone, "dc1") // as Consul's interface names it
+	zone := s.Datacenter()
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if secret == "" {
@@ -274,4 +287,9 @@ func ReadKnown[T any](s *Store, look func(*acl.Directory) (T, error)) (T, error)
 		err = fmt.Errorf("%w; by those that are here: %s", loading, err.Error())
 	}
 	return found, err
+}
+
+// Datacenter returns the name that the Datacenters of a policy must contain for the policy to apply at this agent.
+func (s *Store) Datacenter() string {
+	return cmp.Or(s.cfg.Datacenter, s.cfg.Node.Self().Zone, "dc1") // as Consul's interface names it
 }
