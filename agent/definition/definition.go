@@ -42,7 +42,10 @@ func read[T any](body []byte, strict bool, f func(*reader, *object) T) (out T, w
 		return out, nil, err
 	}
 	r := reader{strict: strict}
-	out = f(&r, r.object("the body", v))
+	o := r.object("the body", v)
+	out = f(&r, o)
+	r.ignore(o.rest()...)
+	r.warnOfIgnored()
 	return out, r.warnings, r.err()
 }
 
@@ -53,6 +56,7 @@ func (r *reader) serviceWithoutMesh(o *object) catalog.Registration {
 	}
 	out, _, unread := r.service(o)
 	r.reportHidden(append(misspeltChecks(o), unread...))
+	o.fields("datacenter") // clients send back what they have read
 	return out
 }
 
@@ -87,11 +91,14 @@ func (r *reader) service(o *object) (out catalog.Registration, checks []part, un
 	}
 	s.Tagged = mapOf(o, func(f field, _ catalog.Endpoint) catalog.Endpoint {
 		e := r.object(f.name, f.value)
-		return catalog.Endpoint{Address: e.text("address"), Port: e.number("port")}
+		endpoint := catalog.Endpoint{Address: e.text("address"), Port: e.number("port")}
+		r.ignore(e.rest()...)
+		return endpoint
 	}, "taggedaddresses")
 	for _, v := range o.objects("ports") {
 		p := r.object("a port", v)
 		s.Ports = append(s.Ports, catalog.Port{Name: p.text("name"), Port: p.number("port"), Default: p.truth("default")})
+		r.ignore(p.rest()...)
 	}
 	if f, found := o.get("weights"); found {
 		w := r.object("weights", f.value)
@@ -119,7 +126,8 @@ func (r *reader) service(o *object) (out catalog.Registration, checks []part, un
 		}
 		out.Checks, checks = append(out.Checks, d), append(checks, part{v.at, len(r.errs) > before})
 	}
-	o.fields("token", "locality", "ai", "kind", "connect", "proxy") // without effect
+	o.fields("kind", "connect", "proxy") // see mesh
+	r.ignore(o.fields("token", "locality", "ai")...)
 	r.onlyDefault(o)
 	if s.Address != "" && !catalog.IsAddress(s.Address) {
 		r.warn(o.at, "address %q is neither an IP address nor the name of a host: clients cannot reach the service there", s.Address)
@@ -181,7 +189,11 @@ func (r *reader) check(o *object) catalog.Definition {
 	if f, found := o.get("script"); found && !f.value.isEmpty() {
 		d.Problem = r.lacking(f.at, "script is not supported: write the command as args = [\"program\", \"argument\"]")
 	}
-	o.fields("shell", "output", "node", "servicename", "type", "token", "outputmaxsize", "h2pingusetls") // without effect
+	o.fields("output", "node", "servicename", "type") // clients send back what they have read
+	if !r.isFile {
+		o.fields("servicetags", "serviceport")
+	}
+	r.ignore(o.fields("shell", "token", "outputmaxsize", "h2pingusetls")...)
 	r.onlyDefault(o)
 	return d
 }
@@ -212,7 +224,10 @@ func (r *reader) node(o *object) catalog.External {
 	out.SkipNodeUpdate = o.truth("skipnodeupdate")
 	r.onlyDefault(o)
 	if f, found := o.get("service"); found {
-		out.Service = new(r.serviceWithoutMesh(r.object("Service", f.value)).Service)
+		s := r.object("Service", f.value)
+		out.Service = new(r.serviceWithoutMesh(s).Service)
+		r.ignore(s.fields("check", "checks")...) // the checks of an external node belong beside its service
+		r.ignore(s.rest()...)
 	}
 	for _, v := range o.objects("checks", "check") { // in Consul the single one counts as the last
 		k := r.object("a check", v)
@@ -220,6 +235,8 @@ func (r *reader) node(o *object) catalog.External {
 			ID: k.text("checkid", "id"), Name: k.text("name"), Type: k.text("type"), Notes: k.raw("notes"),
 			Status: catalog.Status(k.text("status")), Output: k.raw("output"), ServiceID: k.text("serviceid"), Declared: r.declared(k),
 		})
+		k.fields("node", "servicename", "servicetags", "serviceport", "interval", "timeout", "exposedport") // clients send back what they have read
+		r.ignore(k.rest()...)
 	}
 	r.reportHidden(misspeltChecks(o))
 	return out
@@ -232,7 +249,15 @@ func (r *reader) declared(o *object) *catalog.Definition {
 		return nil
 	}
 	var quiet reader // no agent runs the check, so its warnings do not apply
-	d := quiet.check(quiet.object(f.name, f.value))
+	inner := quiet.object(f.name, f.value)
+	d := quiet.check(inner)
+	for _, name := range []string{"interval", "timeout", "deregistercriticalserviceafter"} {
+		if len(inner.fields(name)) > 0 {
+			inner.fields(name + "duration") // Consul's Go client sends each duration under two names
+		}
+	}
+	r.ignore(quiet.ignored...)
+	r.ignore(inner.rest()...)
 	if r.errs = append(r.errs, quiet.errs...); reflect.DeepEqual(d, catalog.Definition{}) {
 		return nil
 	}

@@ -190,13 +190,6 @@ func known(name string) bool {
 	return slices.Contains([]string{"check", "checks", "meta", "weights", "taggedaddresses", "connect", "proxy", "ports", "locality"}, plain(name))
 }
 
-// unknown warns of the fields in a file that have no meaning: they may be mistyped.
-func (r *reader) unknown(o *object, where string) {
-	for _, f := range o.rest() {
-		r.doubt(f.at, "%s has no effect in %s", f.name, where)
-	}
-}
-
 // settings warns once of all settings in a file that are not about services.
 func (r *fileReader) settings(o *object) {
 	rest := o.rest()

@@ -17,8 +17,9 @@ import (
 type reader struct {
 	errs     []error
 	warnings []Warning
-	isFile   bool // the text is a file, and not a request of a program
-	strict   bool // see misspelt.go
+	ignored  []field // see ignored.go
+	isFile   bool    // the text is a file, and not a request of a program
+	strict   bool    // see misspelt.go
 }
 
 // Warning is something in a text that has no effect, or perhaps not the intended one.
@@ -129,6 +130,10 @@ func (r *reader) lastOfEach(fields []field) []field {
 
 func (r *reader) replaced(f, by field) {
 	r.doubt(f.at, "%s has no effect: %s in line %d replaces it", f.name, by.name, by.at.line)
+	isSame := f.value.kind == isScalar && f.value.scalar == by.value.scalar
+	if !isSame {
+		r.ignore(f)
+	}
 }
 
 // fields returns all fields with one of some plain names. HCL writes a list as several fields with

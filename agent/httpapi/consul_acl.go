@@ -14,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
+	"github.com/hearsay-gossip/hearsay/internal/agent/ignored"
 	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 )
@@ -139,11 +140,22 @@ func (h *consulACL) policy(kind string) handler {
 	}
 }
 
-func (h *consulACL) putPolicy(w http.ResponseWriter, r *http.Request, body api.ACLPolicy) error {
+func (h *consulACL) putPolicy(w http.ResponseWriter, r *http.Request) error {
+	var body api.ACLPolicy
+	text, err := decodeConsul(r, &body)
+	if err != nil {
+		return err
+	}
+	if err := h.checkIgnored(w, r, ignored.Find[api.ACLPolicy](text), aclScope{datacenters: body.Datacenters}); err != nil {
+		return err
+	}
 	return h.put(w, r, &acl.Policy{ID: body.ID, Name: body.Name, Description: body.Description, Rules: body.Rules, Zones: body.Datacenters})
 }
 
 func (h *consulACL) putRole(w http.ResponseWriter, r *http.Request, body tokenBody) error {
+	if err := h.checkIgnored(w, r, ignoredInGrants[api.ACLRole](body.text), aclScope{grants: body.token.Grants}); err != nil {
+		return err
+	}
 	return h.put(w, r, &acl.Policy{IsRole: true, ID: body.ID, Name: body.Name, Description: body.Description, Grants: body.token.Grants})
 }
 
@@ -251,12 +263,13 @@ type tokenBody struct {
 	ID, Name string // of a role
 	Rules    string // of a legacy token
 
+	text  []byte    // the JSON from which the fields were decoded
 	token acl.Token // what the fields say, with the policies and roles that they name
 }
 
 // body reads such a body.
 func (h *consulACL) body(w http.ResponseWriter, r *http.Request) (body tokenBody, err error) {
-	if err = decodeConsul(r, &body); err != nil {
+	if body.text, err = decodeConsul(r, &body); err != nil {
 		return body, err
 	}
 	if body.Rules != "" { // without them the token would have other rights than its creator expects
@@ -282,19 +295,29 @@ func (h *consulACL) createToken(w http.ResponseWriter, r *http.Request, body tok
 	case body.ExpirationTTL > 0:
 		t.Expires = h.cfg.Tokens.Now().Add(time.Duration(body.ExpirationTTL)).UTC()
 	}
+	if err := h.checkIgnored(w, r, ignoredInGrants[api.ACLToken](body.text), aclScope{grants: t.Grants, expires: t.Expires}); err != nil {
+		return err
+	}
 	return h.issue(w, r, &t, body.SecretID)
 }
 
 // cloneToken creates a token with the rights and the expiry of another one.
 func (h *consulACL) cloneToken(w http.ResponseWriter, r *http.Request) error {
-	var body struct{ Description string }
+	type cloneBody struct{ Description string }
+	var body cloneBody
+	var fields []ignored.Field
 	if r.ContentLength != 0 {
-		if err := decodeConsul(r, &body); err != nil {
+		text, err := decodeConsul(r, &body)
+		if err != nil {
 			return err
 		}
+		fields = ignored.Find[cloneBody](text)
 	}
 	t, err := tokens.Read(h.cfg.Tokens, func(d *acl.Directory) (acl.Token, error) { return d.Token(r.PathValue("id"), h.cfg.Tokens.Now()) })
 	if err != nil {
+		return err
+	}
+	if err := h.checkIgnored(w, r, fields, aclScope{grants: t.Grants, expires: t.Expires}); err != nil {
 		return err
 	}
 	t.Accessor, t.Description = "", cmp.Or(body.Description, t.Description)
@@ -328,6 +351,15 @@ func (h *consulACL) updateToken(w http.ResponseWriter, r *http.Request, body tok
 		return badACL("ExpirationTime cannot be changed")
 	case body.SecretID != "" && body.SecretID != api.ACLHidden:
 		t.Hash, t.Secret = acl.HashOf(body.SecretID), body.SecretID
+	}
+	if fields := ignoredInGrants[api.ACLToken](body.text); len(fields) > 0 {
+		stored, err := tokens.Read(h.cfg.Tokens, func(d *acl.Directory) (acl.Token, error) { return d.Token(t.Accessor, h.cfg.Tokens.Now()) })
+		if err != nil {
+			return err
+		}
+		if err := h.checkIgnored(w, r, fields, aclScope{grants: t.Grants, expires: stored.Expires}); err != nil {
+			return err
+		}
 	}
 	return h.putToken(w, r, &t, h.cfg.Tokens.UpdateToken)
 }

@@ -139,7 +139,7 @@ func (h *consulAgentServices) register(w http.ResponseWriter, r *http.Request) e
 	if err != nil {
 		return err
 	}
-	registration, err := registrationOf(h.cfg.Logger, w, r, hinge.Open(definition.File{}).ServiceReader(h.cfg.StrictChecks))
+	registration, err := registrationOf(h.backend, w, r, hinge.Open(definition.File{}).ServiceReader(h.cfg.StrictChecks))
 	if err != nil {
 		return err
 	}
@@ -147,7 +147,7 @@ func (h *consulAgentServices) register(w http.ResponseWriter, r *http.Request) e
 }
 
 func (h *consulAgentServices) registerCheck(w http.ResponseWriter, r *http.Request) error {
-	d, err := registrationOf(h.cfg.Logger, w, r, definition.Check)
+	d, err := registrationOf(h.backend, w, r, definition.Check)
 	if err != nil {
 		return err
 	}

@@ -183,7 +183,7 @@ func (h *consulCatalog) datacenters(w http.ResponseWriter, _ *http.Request) erro
 // register adds a node that runs no agent, or adds services and checks to such a node. On a member it
 // can only override tags.
 func (h *consulCatalog) register(w http.ResponseWriter, r *http.Request) error {
-	external, err := registrationOf(h.cfg.Logger, w, r, hinge.Open(definition.File{}).NodeReader(h.cfg.StrictChecks))
+	external, err := registrationOf(h.backend, w, r, hinge.Open(definition.File{}).NodeReader(h.cfg.StrictChecks))
 	if err != nil {
 		return err
 	}
@@ -231,7 +231,13 @@ func overridden(c *catalog.Catalog, e *catalog.External) (member.NodeID, *catalo
 	return member.NodeID{}, nil
 }
 
-func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request, body api.NodeDeregistration) error {
+// deregistration is the body of a request that removes an external node, service or check.
+type deregistration struct {
+	api.NodeDeregistration
+	Address any // obsolete in Consul too, but clients still send it
+}
+
+func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request, body deregistration) error {
 	if body.Node == "" {
 		return badRequest("Node is missing")
 	}
@@ -246,7 +252,7 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request, body 
 		}
 		isDeferred := h.deferDeletion(w, r, deferred.Deletion{Node: body.Node, Service: body.ServiceID, Check: body.CheckID, Datacenter: dc})
 		switch {
-		case hasExternal(h.node, &body):
+		case hasExternal(h.node, &body.NodeDeregistration):
 		case isDeferred:
 			return nil
 		case h.staleness().Age > 0:

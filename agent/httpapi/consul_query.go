@@ -126,7 +126,7 @@ type queryFields struct {
 // put creates a query, or replaces the one with the {id} of the path.
 func (h *consulQueries) put(w http.ResponseWriter, r *http.Request) error {
 	var q api.StoredQuery
-	if err := decodeKnown(r, &q, new(queryFields)); err != nil {
+	if _, err := decodeKnown(r, &q, new(queryFields)); err != nil {
 		return err
 	}
 	switch id := r.PathValue("id"); {

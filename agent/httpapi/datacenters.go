@@ -111,7 +111,7 @@ func peekBody(r *http.Request, into any) {
 	var seen bytes.Buffer
 	peek := *r
 	peek.Body = io.NopCloser(io.TeeReader(r.Body, &seen))
-	_ = decodeConsul(&peek, into)
+	_, _ = decodeConsul(&peek, into)
 	r.Body = io.NopCloser(io.MultiReader(&seen, r.Body))
 }
 

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
@@ -17,6 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/ignored"
 	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
@@ -72,6 +74,7 @@ func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 		err := in.read(r.Body)
 		return cmp.Or(in.flush(), err) // the error of the flush is about an earlier entry
 	})
+	h.warnOfNames(w, r, &in.ignored)
 	if err != nil {
 		return in.refusal(err)
 	}
@@ -102,6 +105,14 @@ type intake struct {
 	line   int   // of the entry at which the import is, or has failed; 0 outside of entries
 	bytes  int   // in batch
 	report api.ImportReport
+
+	ignored ignored.Names
+}
+
+// importEntry is an entry of the list that an import reads.
+type importEntry struct {
+	api.KVEntry
+	Namespace, Partition string // in exports of Consul Enterprise
 }
 
 // errNoList is returned for a body that is no list of entries.
@@ -111,7 +122,10 @@ var errNoList = errors.New(`want a list of entries: [{"key": "…", "value": "ba
 func (in *intake) read(body io.Reader) error {
 	text := &bounded{from: plaintext.NewReader(body), left: api.KVEntryMax}
 	lines := &plaintext.Lines{From: text}
-	d := json.NewDecoder(lines)
+	var pending bytes.Buffer // the text that the decoder has read since the end of the last entry
+	var consumed int64       // the offset at which pending begins
+	d := json.NewDecoder(io.TeeReader(lines, &pending))
+	d.DisallowUnknownFields() // only an entry that fails is searched for such fields, which is slow
 	switch begin, err := d.Token(); {
 	case errors.Is(err, io.EOF), err == nil && begin != json.Delim('['):
 		return unread(errNoList)
@@ -119,13 +133,17 @@ func (in *intake) read(body io.Reader) error {
 		return unread(err)
 	}
 	for d.More() {
-		var e struct {
-			api.KVEntry
-			Namespace, Partition string // in exports of Consul Enterprise
-		}
+		var e importEntry
 		offset := d.InputOffset()
 		err := d.Decode(&e)
 		in.line = lines.Next(offset)
+		pending.Next(int(offset - consumed))
+		consumed = d.InputOffset()
+		entry := bytes.TrimLeft(pending.Next(int(consumed-offset)), ", \t\r\n")
+		if err != nil && json.Valid(entry) {
+			err = json.Unmarshal(entry, &e)
+			in.ignored.AddFields(ignored.Find[importEntry](entry))
+		}
 		if err != nil {
 			return unread(err)
 		}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"log/slog"
 	"maps"
 	"math"
 	"mime"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/ignored"
 	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
@@ -169,7 +169,7 @@ func bodyRefusal(err error, what string, tooLong api.Reason) error {
 
 // registrationOf reads the body of a registration with one of the functions of package definition.
 // Its warnings go to the log and into a header.
-func registrationOf[T any](log *slog.Logger, w http.ResponseWriter, r *http.Request, read func([]byte) (T, []definition.Warning, error)) (what T, err error) {
+func registrationOf[T any](b *backend, w http.ResponseWriter, r *http.Request, read func([]byte) (T, []definition.Warning, error)) (what T, err error) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return what, bodyRefusal(err, "body", api.ReasonBodyLimit)
@@ -182,9 +182,12 @@ func registrationOf[T any](log *slog.Logger, w http.ResponseWriter, r *http.Requ
 	var wrong *definition.Error
 	what, warnings, err := read(body)
 	for _, warning := range warnings {
-		if err == nil {
-			log.Warn("registration accepted with a warning", "path", r.URL.Path, "warning", warning)
-			w.Header().Add(api.ProblemHeader, warning.String())
+		if err != nil {
+			break
+		}
+		w.Header().Add(api.ProblemHeader, warning.String())
+		if b.warnings.allow(time.Now(), warning.Problem) {
+			b.cfg.Logger.Warn("registration accepted with a warning", "path", r.URL.Path, "from", clientOf(r), "warning", warning)
 		}
 	}
 	switch {
@@ -199,20 +202,28 @@ func registrationOf[T any](log *slog.Logger, w http.ResponseWriter, r *http.Requ
 }
 
 // decodeConsul reads a small body as Consul does: with any Content-Type, with names in any case,
-// and ignoring unknown names, except those of places.
-func decodeConsul(r *http.Request, into any) error { return decodeKnown(r, into, nil) }
+// and ignoring unknown names, except those of places. It returns the body as UTF-8, so that the caller can
+// report the ignored fields.
+func decodeConsul(r *http.Request, into any) ([]byte, error) { return decodeKnown(r, into, nil) }
 
-// consulBody is decodeConsul for [with].
-func consulBody[T any](_ http.ResponseWriter, r *http.Request) (body T, err error) {
-	err = decodeConsul(r, &body)
-	return body, err
+// withConsulBody returns a handler that decodes the body with decodeConsul, warns about ignored fields, and calls serve.
+func withConsulBody[T any](b *backend, serve func(http.ResponseWriter, *http.Request, T) error) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		var body T
+		text, err := decodeConsul(r, &body)
+		if err != nil {
+			return err
+		}
+		b.warnOfFields(w, r, ignored.Find[T](text))
+		return serve(w, r, body)
+	}
 }
 
 // decodeKnown is decodeConsul that refuses the fields which known lacks, unless that is nil.
-func decodeKnown(r *http.Request, into, known any) error {
+func decodeKnown(r *http.Request, into, known any) ([]byte, error) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
-		return bodyRefusal(err, "body", api.ReasonBodyLimit)
+		return nil, bodyRefusal(err, "body", api.ReasonBodyLimit)
 	}
 	text, err := plaintext.Decode(body)
 	if err == nil {
@@ -220,7 +231,7 @@ func decodeKnown(r *http.Request, into, known any) error {
 	}
 	if err == nil {
 		if err := checkPlaceInBody(text); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	if err == nil && known != nil {
@@ -238,7 +249,7 @@ func decodeKnown(r *http.Request, into, known any) error {
 		err = errors.New(wrong.Field + " cannot be of type " + wrong.Value)
 	}
 	if err != nil {
-		return refuse(http.StatusBadRequest, api.ReasonBadJSON, "Request decode failed: "+err.Error())
+		return nil, refuse(http.StatusBadRequest, api.ReasonBadJSON, "Request decode failed: "+err.Error())
 	}
-	return nil
+	return []byte(text), nil
 }

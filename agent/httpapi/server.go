@@ -181,6 +181,7 @@ type backend struct {
 	catalogue *catalogue
 	waiters   *waiters
 	cache     *answers
+	warnings  warningLimiter
 	nearReads atomic.Uint64 // the version of round-trip times: see shared
 }
 

@@ -174,3 +174,22 @@ func (d *Directory) linksOf(kind string, ids []string) (links []api.ACLLink) {
 	}
 	return links
 }
+
+// AppliesOnlyElsewhere reports whether g has policies or identities, and all of them are limited to other zones.
+func (d *Directory) AppliesOnlyElsewhere(g *Grants, zone string) bool {
+	sources := []*Grants{g}
+	for _, id := range g.Roles {
+		if role := d.policies[RoleKey][id]; role != nil {
+			sources = append(sources, &role.Grants)
+		}
+	}
+	var all []*policy
+	for _, source := range sources {
+		all = append(all, source.fixed()...)
+		for _, id := range source.Policies {
+			all = append(all, d.policies[PolicyKey][id])
+		}
+	}
+	mayApply := func(p *policy) bool { return p == nil || len(p.Zones) == 0 || slices.Contains(p.Zones, zone) }
+	return len(all) > 0 && !slices.ContainsFunc(all, mayApply)
+}
