@@ -204,6 +204,7 @@ linters:
         - {module: github.com/hashicorp/go-bexpr}
         - {module: github.com/hashicorp/go-sockaddr}
         - {module: github.com/hashicorp/hcl}
+        - {module: github.com/klauspost/compress}
         - {module: github.com/miekg/dns}
         - {module: github.com/pelletier/go-toml/v2}
         - {module: github.com/prometheus/client_golang}

@@ -14,11 +14,13 @@ func ShouldCompress(body []byte) bool { return len(body) >= CompressMin && !mayH
 // mayHaveCredentials reports whether JSON may have an api.CheckDefinition with headers, a body, or a URL with a user
 // or a query. It searches the text, since that is all there is of another datacenter's answer.
 func mayHaveCredentials(text []byte) bool {
-	if bytes.Contains(text, []byte(`"Header":`)) || bytes.Contains(text, []byte(`"Body":`)) {
+	_, hasHeader := afterField(text, `"Header":`)
+	_, hasBody := afterField(text, `"Body":`)
+	if hasHeader || hasBody {
 		return true
 	}
 	for {
-		_, rest, found := bytes.Cut(text, []byte(`"HTTP":`))
+		rest, found := afterField(text, `"HTTP":`)
 		if !found {
 			return false
 		}
@@ -27,6 +29,19 @@ func mayHaveCredentials(text []byte) bool {
 		if bytes.ContainsAny(url, `@?\`) { // an escaped quote would hide the rest
 			return true
 		}
+	}
+}
+
+// afterField returns the text after the first occurrence of a field's quoted name. It searches for the name without
+// its opening quote, because [bytes.Index] is fast only if the first byte is rare.
+func afterField(text []byte, quoted string) (rest []byte, found bool) {
+	name := []byte(quoted[1:])
+	for {
+		before, after, found := bytes.Cut(text, name)
+		if !found || bytes.HasSuffix(before, []byte(`"`)) {
+			return after, found
+		}
+		text = after
 	}
 }
 

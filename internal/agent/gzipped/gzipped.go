@@ -7,10 +7,11 @@ package gzipped
 
 import (
 	"bytes"
-	"compress/flate"
 	"encoding/binary"
 	"hash/crc32"
 	"sync"
+
+	"github.com/klauspost/compress/flate"
 )
 
 // Level is how hard a text is compressed.
@@ -20,7 +21,7 @@ type Level uint8
 const (
 	None  Level = 0               // the text stays as it is; no [Stream] has this level
 	Fast  Level = flate.BestSpeed // for data that may not compress well, on which Small is slower than a LAN
-	Small Level = 6               // the default of gzip
+	Small Level = 5               // the default of the compressor; 6 takes half as long again
 )
 
 // header says: deflate, no name, no time, unknown system.
@@ -92,15 +93,15 @@ func (s *Stream) part(index int, text []byte, last bool, level Level) []byte {
 	}
 	defer compressors[level].Put(c)
 	c.out.Reset()
-	c.deflate.Reset(&c.out)
+	var tail []byte
+	if index > 0 && index <= len(s.tails) {
+		tail = s.tails[index-1]
+	}
+	c.deflate.ResetDict(&c.out, tail)
 
 	// Writes to a buffer never fail.
 	if index == 0 {
 		c.out.WriteString(header)
-	} else if index <= len(s.tails) { // flate.NewWriterDict would allocate a compressor for each part
-		_, _ = c.deflate.Write(s.tails[index-1])
-		_ = c.deflate.Flush()
-		c.out.Reset()
 	}
 	_, _ = c.deflate.Write(text)
 	if last {

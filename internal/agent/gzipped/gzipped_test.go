@@ -3,6 +3,7 @@ package gzipped
 import (
 	"bytes"
 	"compress/gzip"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"testing"
@@ -14,6 +15,26 @@ func TestAPartRefersToTheEndOfTheOneBefore(t *testing.T) {
 	s.Next(item, false)
 	if got := len(s.Next(item, true)); got > len(item)/10 {
 		t.Errorf("a repeated item takes %d bytes", got)
+	}
+}
+
+// A response announces its length, so a part that is made again must not depend on what the compressor did in between.
+func TestAPartDoesNotDependOnEarlierUsesOfItsCompressor(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 0))
+	for _, level := range []Level{Fast, Small} {
+		s := Stream{Level: level}
+		texts, parts := make([][]byte, 2*tailsMax), make([][]byte, 2*tailsMax)
+		for i := range texts {
+			for range random.IntN(1 << random.IntN(14)) {
+				texts[i] = fmt.Appendf(texts[i], `{"Node":"node-%d","Status":"passing"},`, random.IntN(500))
+			}
+			parts[i] = s.Next(texts[i], false)
+		}
+		for range 200 {
+			if i := random.IntN(len(texts)); !bytes.Equal(s.Part(i, texts[i], false), parts[i]) {
+				t.Fatalf("level %d: part %d has changed", level, i)
+			}
+		}
 	}
 }
 
