@@ -163,12 +163,14 @@ func (h *host) describe(n *Node) {
 }
 
 // nodeChecks returns the checks of the node itself, by ID, as they are if it is reachable.
-func (h *appearance) nodeChecks() []*Check {
-	checks := slices.Clone(h.checksOf(""))
-	if h.alive != nil {
-		checks = append(checks, h.alive)
-		sortChecks(checks)
+// The checks in more follow them.
+func (h *appearance) nodeChecks(more ...*Check) []*Check {
+	own := h.checksOf("")
+	if h.alive == nil {
+		return slices.Concat(own, more)
 	}
+	checks := slices.Concat(own, []*Check{h.alive}, more)
+	sortChecks(checks[:len(own)+1])
 	return checks
 }
 
@@ -206,7 +208,7 @@ func (h *appearance) absence() string {
 
 // instance returns the offer as answers show it.
 func (o *offer) instance(v verdict) Instance {
-	in := Instance{Node: o.host.node, Service: &o.record.Service, Checks: append(o.host.nodeChecks(), o.checks...), Held: v.isLastResort()}
+	in := Instance{Node: o.host.node, Service: &o.record.Service, Checks: o.host.nodeChecks(o.checks...), Held: v.isLastResort()}
 	doubt := ""
 	switch v {
 	case lost, asLost:

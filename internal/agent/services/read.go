@@ -1,7 +1,6 @@
 package services
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -49,15 +48,30 @@ func (r *reader) Service(name string) *Answer {
 
 // instances returns either the instances that are lost, or all others.
 func (l *listing) instances(areLost bool) (found []Instance) {
+	supply := l.supply()
+	offers := make([]*offer, 0, len(l.offers))
 	for o := range l.offers { //purity:ok sorted below
-		if v := o.verdicts[l.supply()]; (v == lost) == areLost {
-			found = append(found, o.instance(v))
+		if (o.verdicts[supply] == lost) == areLost {
+			offers = append(offers, o)
 		}
 	}
-	slices.SortFunc(found, func(a, b Instance) int {
-		return cmp.Or(strings.Compare(a.Node.Name, b.Node.Name), strings.Compare(a.Service.ID, b.Service.ID), strings.Compare(a.Node.ID, b.Node.ID))
-	})
+	slices.SortFunc(offers, compareOffers)
+	found = slices.Grow(found, len(offers))
+	for _, o := range offers {
+		found = append(found, o.instance(o.verdicts[supply]))
+	}
 	return found
+}
+
+// compareOffers gives the order of an [Answer]. It avoids cmp.Or, which would make all three comparisons every time.
+func compareOffers(a, b *offer) int {
+	if by := strings.Compare(a.host.node.Name, b.host.node.Name); by != 0 {
+		return by
+	}
+	if by := strings.Compare(a.record.Service.ID, b.record.Service.ID); by != 0 {
+		return by
+	}
+	return strings.Compare(a.host.node.ID, b.host.node.ID)
 }
 
 // Services returns the folded names of all services with instances, lost ones included, in order.
