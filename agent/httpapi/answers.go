@@ -183,7 +183,7 @@ func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(
 	res, err := d.read(witness)
 	long := min(idleOtherBytes, e.idle.limit)
 	if err == nil {
-		e.body, e.texts, err = encoded.New(res.parts, encoded.Options{
+		e.body, e.texts, err = encoded.New(res.parts, c.previous(v, rights), encoded.Options{
 			Pretty: d.pretty, Gzip: d.gzip, Bytes: res.bytes, StreamAbove: long, Turn: c.turn,
 			IsKept: func(size int) bool { return size <= c.limit/2 && !c.isShort() && c.encodesAhead(v) },
 		})
@@ -212,6 +212,21 @@ func (c *answers) obtain(d *cacheRead, v *variants, rights string, current func(
 		c.trim()
 	})
 	return e, nil
+}
+
+// previous returns the answer whose unchanged parts a new answer for some rights can reuse. Parts are compared by
+// their items, after the token and the filter have selected those, so an answer for other rights is safe too.
+func (c *answers) previous(v *variants, rights string) encoded.Previous {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := v.byRights[rights]
+	if e == nil && len(v.latest) > 0 {
+		e = v.latest[len(v.latest)-1]
+	}
+	if e == nil {
+		return encoded.Previous{}
+	}
+	return encoded.Previous{Body: e.body, Texts: slices.Clone(e.texts)}
 }
 
 // encodesAhead reports whether a long answer is encoded at once, since other readers wait for it. Its texts count only
@@ -248,8 +263,9 @@ func (c *answers) isExport(e *cached) bool {
 	return e.body.IsStreamed() && !e.ofCatalog && e.body.PlainSize() > c.limit/2
 }
 
-// text returns a part of an answer that the caller has not released.
-func (c *answers) text(e *cached, i int) (text []byte, err error) {
+// text returns a part of an answer that the caller has not released. A part that is not in the cache is encoded into
+// the reader's buffer, and is valid until the next call, so that streaming makes no garbage.
+func (c *answers) text(e *cached, i int, buffer *[]byte) (text []byte, err error) {
 	look := func() { text = e.texts[i] }
 	if c.locked(look); text != nil || i == 0 {
 		return text, nil
@@ -259,15 +275,18 @@ func (c *answers) text(e *cached, i int) (text []byte, err error) {
 	if c.locked(look); text != nil {
 		return text, nil
 	}
-	if text, err = e.body.Part(i); err == nil {
-		c.locked(func() {
-			if c.isShared(e) {
-				c.keep(e, i, text)
-				c.trim()
-			}
-		})
+	if *buffer, err = e.body.Part(i, *buffer); err != nil {
+		return nil, err
 	}
-	return text, err
+	text = *buffer
+	c.locked(func() {
+		if c.isShared(e) {
+			*buffer = nil // the cache takes it over
+			c.keep(e, i, text)
+			c.trim()
+		}
+	})
+	return text, nil
 }
 
 // The methods below need the lock.

@@ -192,7 +192,7 @@ func TestExportsOneAfterAnotherMakeNoCopy(t *testing.T) {
 	for range 3 {
 		e := mustGet(t, c, d.read(nil))
 		for i := range d.names {
-			if _, err := c.text(e, i); err != nil || c.queue.Len() != 1 {
+			if _, err := c.text(e, i, new([]byte)); err != nil || c.queue.Len() != 1 {
 				t.Fatalf("%d parts are kept at part %d: %v", c.queue.Len(), i, err)
 			}
 		}

@@ -21,9 +21,6 @@ type result struct {
 	expires time.Time // when the first value in it does, by the time of the cluster; zero: never
 }
 
-// listPart is how many checks, instances or nodes make a part of about [encoded.PartBytes].
-const listPart = 128
-
 // cached is an answer as it goes to readers.
 type cached struct {
 	result    // without its parts, which body has
@@ -76,11 +73,12 @@ func (c *answers) send(w http.ResponseWriter, r *http.Request, e *cached, waited
 		return
 	}
 	pace.WriteInBulk(w)
+	var buffer []byte
 	for i := range e.texts {
 		if waited || i > 0 {
 			c.turn.Pass()
 		}
-		text, err := c.text(e, i)
+		text, err := c.text(e, i, &buffer)
 		if err != nil { // it is too late for a status, and the client must not take the body for complete
 			panic(http.ErrAbortHandler)
 		}

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -126,6 +127,7 @@ func (c *catalogue) instances(a *ask, name string) (found []catalog.Instance, in
 		find = c.Resolve
 	}
 	answer := find(name)
+	found = slices.Grow(found, len(answer.Instances))
 	for i := range answer.Instances {
 		if a.wants(&answer.Instances[i]) {
 			found = append(found, answer.Instances[i])

@@ -105,13 +105,13 @@ func namesResult(tags map[string][]string, index uint64) result {
 	return result{parts: encoded.Whole(tags), index: index, found: others > 0}
 }
 
-// instancesAs returns the endpoint that lists the instances of a service in a shape.
-func instancesAs[T any](b *backend, shape func(*catalog.Instance) T) handler {
+// instancesAs returns the endpoint that lists the instances of a service in a form.
+func instancesAs[T any](b *backend, form *shapes.Form[catalog.Instance, T]) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		name := r.PathValue("name")
 		return b.answerRead(w, r, catalog.TopicService(name), func(a *ask) (result, error) {
 			found, index, held := b.catalogue.instances(a, name)
-			return listResult(a, found, shape, index, held)
+			return listResult(a, found, form, index, held)
 		})
 	}
 }
@@ -121,7 +121,7 @@ func (h *consulCatalog) nodes(w http.ResponseWriter, r *http.Request) error {
 		nodes, index := h.catalogue.Nodes()
 		nodes = slices.DeleteFunc(nodes, func(n *catalog.Node) bool { return !a.wantsNode(n) || !a.caller.sees(acl.Node, n.Name) })
 		sortNear(h.node, a.near, nodes, func(n **catalog.Node) member.NodeID { return (*n).Member })
-		return listResult(a, nodes, func(n **catalog.Node) api.Node { return shapes.Node(*n) }, index, 0)
+		return listResult(a, nodes, shapes.NodeForm, index, 0)
 	})
 }
 

@@ -25,7 +25,7 @@ func (s *Server) consulEndpoints() []endpoint {
 	events, coordinates, rules := &consulEvents{backend: b}, &consulCoordinates{backend: b}, &consulACL{b}
 	return []endpoint{
 		{"GET", v1 + "catalog/services", catalogue.services, readableServices, someCatalog, "Names of all services with their tags", paramsBlocking + " registered", nil, map[string][]string{}},
-		{"GET", v1 + "catalog/service/{name}", instancesAs(b, shapes.Instance), readableInstances, someCatalog, "Instances of a service", paramsService, nil, []api.CatalogService{}},
+		{"GET", v1 + "catalog/service/{name}", instancesAs(b, shapes.InstanceForm), readableInstances, someCatalog, "Instances of a service", paramsService, nil, []api.CatalogService{}},
 		{"GET", v1 + "catalog/nodes", catalogue.nodes, readableNodes, someCatalog, "All nodes", paramsBlocking, nil, []api.Node{}},
 		{"GET", v1 + "catalog/node/{node}", catalogue.oneNode, readableInstances, someCatalog, "A node with its services by ID", paramsBlocking, nil, api.CatalogNode{}},
 		{"GET", v1 + "catalog/node-services/{node}", catalogue.nodeServices, readableInstances, someCatalog, "A node with a list of its services", paramsBlocking, nil, api.CatalogNodeServices{}},
@@ -33,7 +33,7 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"PUT", v1 + "catalog/register", catalogue.register, byHandler("node:write for a node and its checks, service:write for a service and its checks"), changedFacts, "Register a node that runs no agent", "", api.NodeRegistration{}, true},
 		{"PUT", v1 + "catalog/deregister", withConsulBody(b, catalogue.deregister), byHandler("node:write for a node and its checks, service:write for a service and its checks"), searchedFacts, "Deregister a node that runs no agent, or a service or check there", "", api.NodeDeregistration{}, true},
 
-		{"GET", v1 + "health/service/{name}", instancesAs(b, shapes.Entry), readableInstances, someCatalog, "Instances of a service with their checks", paramsService + " passing", nil, []api.ServiceEntry{}},
+		{"GET", v1 + "health/service/{name}", instancesAs(b, shapes.EntryForm), readableInstances, someCatalog, "Instances of a service with their checks", paramsService + " passing", nil, []api.ServiceEntry{}},
 		{"GET", v1 + "health/checks/{name}", catalogue.checks, readableInstances, someCatalog, "Checks of a service", paramsBlocking, nil, []api.HealthCheck{}},
 		{"GET", v1 + "health/node/{node}", catalogue.nodeChecks, readableInstances, someCatalog, "Checks of a node and its services", paramsBlocking, nil, []api.HealthCheck{}},
 		{"GET", v1 + "health/state/{state}", catalogue.state, readableInstances, someCatalog, "Checks with a status, or any", paramsBlocking, nil, []api.HealthCheck{}},

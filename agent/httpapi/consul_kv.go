@@ -189,43 +189,6 @@ func (k *kvRead) listKeys(res *result, c *caller, now hearsay.FactSnapshot) {
 	}
 }
 
-// listPairs divides the facts into parts. A part has only a range of keys, and reads the snapshot when it is
-// encoded: many slow clients may read all facts at once.
-func (k *kvRead) listPairs(res *result, c *caller, now hearsay.FactSnapshot) {
-	const pairBytes = 120 // beside key and value
-	sees := seesBelow(c, k.key)
-	rest, last, size := now.Below(k.key), "", 0
-	cut := func(facts iter.Seq[hearsay.Fact], last string) {
-		res.bytes += size
-		res.parts = append(res.parts, func() any {
-			var pairs []api.KVPair
-			for f := range facts {
-				if f.Key > last {
-					break
-				}
-				if sees(f.Key) {
-					pairs = append(pairs, pairOf(&f))
-				}
-			}
-			return pairs
-		})
-	}
-	for f := range now.Below(k.key) {
-		if !sees(f.Key) {
-			continue
-		}
-		last, size = f.Key, size+pairBytes+len(f.Key)+len(f.Value)*4/3
-		res.expires = services.Earliest(res.expires, f.Expires)
-		if size >= encoded.PartBytes {
-			cut(rest, last)
-			rest, size = door.FactsAfter(now, last), 0
-		}
-	}
-	if size > 0 {
-		cut(rest, last)
-	}
-}
-
 // seesBelow returns whether a caller sees each key that begins with start. For most tokens that is one decision.
 func seesBelow(c *caller, start string) func(key string) bool {
 	all := c.has(acl.Access{Resource: acl.Key, Level: acl.Read, Name: start, Below: true})

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
 	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
 	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
@@ -24,18 +23,15 @@ import (
 // reader makes the answer to a read.
 type reader func(a *ask) (result, error)
 
-// listResult returns the items that match the filter of a read, in a shape. It keeps copies of those items, and what
+// listResult returns the items that match the filter of a read, in a form. It keeps copies of those items, and what
 // they point to must not change.
-func listResult[T, S any](a *ask, items []T, shape func(*T) S, index uint64, held int) (result, error) {
+func listResult[T, S any](a *ask, items []T, form *shapes.Form[T, S], index uint64, held int) (result, error) {
 	res := result{index: index, held: held}
-	items, err := filter.ApplyAs(a.filter, items, shape)
+	items, err := filter.ApplyAs(a.filter, items, form.Convert)
 	if err != nil {
 		return res, err
 	}
-	for some := range slices.Chunk(items, listPart) {
-		some = slices.Clone(some) // the list may be a small rest of a large array, which a part would keep alive
-		res.parts, res.found = append(res.parts, func() any { return shapes.Each(some, shape) }), true
-	}
+	res.parts, res.found = form.Parts(items), len(items) > 0
 	if !res.found {
 		res.parts = encoded.Whole([]S{})
 	}
@@ -44,7 +40,7 @@ func listResult[T, S any](a *ask, items []T, shape func(*T) S, index uint64, hel
 
 // checksResult is listResult for the checks that a reader sees.
 func checksResult(a *ask, checks []*catalog.Check, index uint64, held int) (result, error) {
-	return listResult(a, seen(checks, a.caller.seesCheck), func(k **catalog.Check) api.HealthCheck { return shapes.Check(*k) }, index, held)
+	return listResult(a, seen(checks, a.caller.seesCheck), shapes.CheckForm, index, held)
 }
 
 // answerRead answers a read of a topic. A blocking read is answered when the index of the topic is larger

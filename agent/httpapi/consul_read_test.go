@@ -11,12 +11,12 @@ import (
 )
 
 func TestAListInPartsHasTheTextOfTheWhole(t *testing.T) {
-	for _, length := range []int{0, listPart, listPart + 1, 3 * listPart} {
+	for _, length := range []int{0, shapes.PartItems, shapes.PartItems + 1, 3 * shapes.PartItems} {
 		for _, pretty := range []bool{false, true} {
 			checks := slices.Repeat([]*catalog.Check{{ID: "one"}}, length)
 			res, err := checksResult(new(ask), checks, 1, 0)
 			check(t, err)
-			body, texts, err := encoded.New(res.parts, encoded.Options{Pretty: pretty})
+			body, texts, err := encoded.New(res.parts, encoded.Previous{}, encoded.Options{Pretty: pretty})
 			check(t, err)
 			want, err := encoded.JSON(shapes.Checks(checks), pretty)
 			check(t, err)

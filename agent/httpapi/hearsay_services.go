@@ -102,7 +102,7 @@ type serviceEvent struct {
 func (h *hearsayServices) newsOf(a *ask, name string) (serviceEvent, error) {
 	e, err := h.shared(api.Prefix+"services/"+name+"/watch", catalog.TopicService(name), *a, gzipped.None, func(a *ask) (result, error) {
 		found, index, held := h.catalogue.instances(a, name)
-		news := api.ServiceNews{Kind: api.NewsService, Service: name, Index: index, Held: held, Instances: shapes.Each(found, shapes.Entry)}
+		news := &shapes.News{Service: name, Index: index, Held: held, Instances: found}
 		return result{parts: encoded.Whole(news), index: index, found: len(found) > 0}, nil
 	})
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"strconv"
+	"sync"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
 	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
@@ -28,10 +29,13 @@ func Whole(body any) Parts { return Parts{func() any { return body }} }
 // Raw is a body that is not JSON.
 type Raw string
 
+// indent is one level of indentation in pretty JSON.
+const indent = "    "
+
 // JSON returns a body as a line of JSON, or as several if pretty is set.
 func JSON(body any, pretty bool) (text []byte, err error) {
 	if pretty {
-		text, err = json.MarshalIndent(body, "", "    ")
+		text, err = json.MarshalIndent(body, "", indent)
 	} else {
 		text, err = json.Marshal(body)
 	}
@@ -65,7 +69,7 @@ type Body struct {
 
 // New takes over the parts of a body, and returns their texts. Of a body that is streamed it encodes only the
 // beginning: the other texts are nil, and come from [Body.Part].
-func New(parts Parts, opts Options) (_ *Body, texts [][]byte, _ error) {
+func New(parts Parts, previous Previous, opts Options) (_ *Body, texts [][]byte, err error) {
 	b := &Body{opts: opts, parts: parts, gzip: gzipped.Stream{Level: opts.Gzip}}
 	texts = make([][]byte, len(parts))
 	for i := range texts {
@@ -76,19 +80,22 @@ func New(parts Parts, opts Options) (_ *Body, texts [][]byte, _ error) {
 				break
 			}
 		}
-		text, err := b.plainPart(i)
-		if err != nil {
-			return nil, nil, err
+		text := previous.textFor(b, i)
+		plainSize := len(text)
+		if text == nil {
+			text, plainSize, err = b.encode(i, nil)
+			if err != nil {
+				return nil, nil, err
+			}
 		}
-		if len(b.parts) == 1 && !ShouldCompress(text) {
-			b.gzip.Level = gzipped.None
-		}
-		texts[i] = b.compressPart(i, text)
-		b.plain += len(text)
-		b.size += len(texts[i])
+		texts[i] = text
+		b.plain += plainSize
+		b.size += len(text)
 	}
 	texts = b.joinIfShort(texts)
-	b.parts[0] = nil // so a short answer does not keep its snapshot alive
+	if !b.sharesTexts() {
+		b.parts[0] = nil // so a short answer does not keep its snapshot alive
+	}
 	return b, texts, nil
 }
 
@@ -118,39 +125,63 @@ func (b *Body) PlainSize() int { return b.plain }
 // IsStreamed reports whether parts are encoded only when a reader comes to them.
 func (b *Body) IsStreamed() bool { return b.size < 0 }
 
-// Part returns a part as it is sent. Only [New] returns the first.
-func (b *Body) Part(i int) ([]byte, error) {
-	text, err := b.plainPart(i)
-	if err != nil {
-		return nil, err
-	}
-	return b.compressPart(i, text), nil
+// Part returns a part as it is sent. Only [New] returns the first. The result may use the memory of spare, which may be nil.
+func (b *Body) Part(i int, spare []byte) ([]byte, error) {
+	text, _, err := b.encode(i, spare)
+	return text, err
 }
 
-func (b *Body) compressPart(i int, text []byte) []byte {
-	if b.gzip.Level == gzipped.None {
-		return text
+// buffers hold a part while it is encoded, so that only its final form is allocated.
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// encode is like [Body.Part], but also returns the size of the part before compression.
+func (b *Body) encode(i int, spare []byte) (_ []byte, plainSize int, err error) {
+	buffer := buffers.Get().(*[]byte)
+	defer buffers.Put(buffer)
+	text, inBuffer, err := b.plainPart(i, buffer)
+	if err != nil {
+		return nil, 0, err
 	}
-	last := i == len(b.parts)-1
+	if len(b.parts) == 1 && b.gzip.Level != gzipped.None && !ShouldCompress(text) {
+		b.gzip.Level = gzipped.None
+	}
+	switch {
+	case b.gzip.Level != gzipped.None:
+		return b.compressPart(i, text), len(text), nil
+	case inBuffer:
+		return append(spare[:0], text...), len(text), nil
+	}
+	return text, len(text), nil
+}
+
+func (b *Body) isLast(i int) bool { return i == len(b.parts)-1 }
+
+func (b *Body) compressPart(i int, text []byte) []byte {
+	last := b.isLast(i)
 	if mayHaveCredentials(text) { // the headers may have been sent, so it is too late to do without gzip
 		return b.gzip.SecretPart(i, text, last)
 	}
 	return b.gzip.Part(i, text, last)
 }
 
-func (b *Body) plainPart(i int) ([]byte, error) {
-	body := b.parts[i]()
-	if raw, is := body.(Raw); is {
-		return []byte(raw), nil
+// plainPart returns a part before compression, and whether its text is in the buffer.
+func (b *Body) plainPart(i int, buffer *[]byte) (text []byte, inBuffer bool, err error) {
+	switch body := b.parts[i]().(type) {
+	case Raw:
+		return []byte(body), false, nil
+	case Appender:
+		*buffer, err = appendLine((*buffer)[:0], body, b.opts.Pretty)
+		text, inBuffer = *buffer, true
+	default:
+		text, err = JSON(body, b.opts.Pretty)
 	}
-	text, err := JSON(body, b.opts.Pretty)
 	if i > 0 {
 		text[0] = ','
 	}
-	if i < len(b.parts)-1 {
+	if !b.isLast(i) {
 		text = bytes.TrimSpace(bytes.TrimSuffix(text, []byte("]\n")))
 	}
-	return text, err
+	return text, inBuffer, err
 }
 
 // Describe sets the headers that say how the body is encoded.

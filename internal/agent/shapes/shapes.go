@@ -58,17 +58,24 @@ func portShape(p *catalog.Port) api.ServicePort { return api.ServicePort(*p) }
 // taggedShape returns the tagged addresses of a service. As in Consul, an IP address is also its LAN and WAN
 // address of that family, unless it has registered others. They are derived here, so they cost no gossip.
 func taggedShape(s *catalog.Service) map[string]api.ServiceAddress {
-	out, own := make(map[string]api.ServiceAddress), api.ServiceAddress{Address: s.Address, Port: s.Port}
-	switch ip, _ := netip.ParseAddr(s.Address); { // a host name is neither kind
-	case ip.Unmap().Is4():
-		out["lan_ipv4"], out["wan_ipv4"] = own, own
-	case ip.Is6():
-		out["lan_ipv6"], out["wan_ipv6"] = own, own
+	out := make(map[string]api.ServiceAddress)
+	addTagged(out, s) // a separate function, so that this one is inlined and the map can stay on the caller's stack
+	return out
+}
+
+func addTagged(out map[string]api.ServiceAddress, s *catalog.Service) {
+	if s.Address != "" { // parsing would allocate an error
+		own := api.ServiceAddress{Address: s.Address, Port: s.Port}
+		switch ip, _ := netip.ParseAddr(s.Address); { // a host name is neither kind
+		case ip.Unmap().Is4():
+			out["lan_ipv4"], out["wan_ipv4"] = own, own
+		case ip.Is6():
+			out["lan_ipv6"], out["wan_ipv6"] = own, own
+		}
 	}
 	for name, e := range s.Tagged {
 		out[name] = api.ServiceAddress(e)
 	}
-	return out
 }
 
 // Check converts a check as the catalog lists it.
