@@ -20,6 +20,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
 	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
+	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
 )
 
 const (
@@ -36,6 +37,8 @@ type site struct {
 	conns           int // that a client may have open at an agent; 0: the default of each system
 	dir             string
 	made            []*agent
+	job             harness.Job
+	lab             *netlab.Lab // has a host for each agent; nil if they use loopback addresses
 }
 
 // workload completes a workload. After measure no agent runs. The directory is kept if measure has failed.
@@ -54,6 +57,7 @@ func (s *site) workload(w harness.Workload, measure func(context.Context, *harne
 	}
 	w.Measure = func(ctx context.Context, j harness.Job, f *harness.Figures) (err error) {
 		s.hearsay, s.nodes = cmp.Or(s.hearsay, j.Program), j.Nodes
+		s.job = j
 		if s.dir, err = os.MkdirTemp("", "agents"); err != nil {
 			return err
 		}
@@ -76,16 +80,29 @@ func (s *site) consulFlag(flags *flag.FlagSet) {
 type agent struct {
 	name, ip, dir   string
 	args            []string
-	*launch.Process // nil before the first start
+	host            *netlab.Host // nil without a lab
+	*launch.Process              // nil before the first start
 }
 
 // newAgent returns an agent that does not run yet. No two have the same name or address.
 func (s *site) newAgent() *agent {
 	n := len(s.made)
 	a := &agent{name: fmt.Sprintf("n%03d", n), ip: fmt.Sprintf("127.1.%d.%d", n/250%250, n%250+1)}
+	if s.lab != nil {
+		a.host = s.lab.Host(n)
+		a.ip = a.host.Addr().String()
+	}
 	a.dir = filepath.Join(s.dir, a.name)
 	s.made = append(s.made, a)
 	return a
+}
+
+// command returns a command that runs on the agent's host.
+func (a *agent) command(ctx context.Context, program string, args ...string) *exec.Cmd {
+	if a.host != nil {
+		return a.host.Command(ctx, program, args...)
+	}
+	return exec.Command(program, args...)
 }
 
 func (a *agent) url(path string) string { return "http://" + a.ip + ":8500" + path }
@@ -155,7 +172,7 @@ func (c *cluster) add(ctx context.Context) (*agent, error) {
 
 // start runs an agent of hearsay, and returns when it is ready.
 func (c *cluster) start(ctx context.Context, a *agent) error {
-	cmd := exec.Command(c.program, a.args...)
+	cmd := a.command(ctx, c.program, a.args...)
 	if c.logged {
 		log, err := os.OpenFile(filepath.Join(a.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 		if err != nil {
@@ -186,7 +203,7 @@ func (s *site) startConsul(ctx context.Context) (*cluster, error) {
 	for i := range s.nodes {
 		a := s.newAgent()
 		c.agents = append(c.agents, a)
-		cmd := exec.Command(s.consul, "agent", "-node", a.name, "-data-dir", a.dir, "-bind", a.ip, "-client", a.ip, "-retry-join", c.agents[0].ip,
+		cmd := a.command(ctx, s.consul, "agent", "-node", a.name, "-data-dir", a.dir, "-bind", a.ip, "-client", a.ip, "-retry-join", c.agents[0].ip,
 			"-retry-interval", "1s", "-hcl", "disable_update_check = true", "-hcl", "performance { raft_multiplier = 1 }")
 		if i < servers {
 			cmd.Args = append(cmd.Args, "-server", "-bootstrap-expect", fmt.Sprint(min(servers, s.nodes)))
@@ -263,6 +280,11 @@ func run(ctx context.Context, program string, args ...string) error {
 // patient is the client of all requests. It keeps a connection for each of the writers of a load.
 var patient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: writers}, Timeout: time.Minute}
 
+// statusError is an HTTP status other than 200.
+type statusError int
+
+func (e statusError) Error() string { return fmt.Sprintf("%d %s", int(e), http.StatusText(int(e))) }
+
 // request returns the body and the header of a response. Any status but 200 is an error.
 func request(ctx context.Context, method, url string, body []byte) ([]byte, http.Header, error) {
 	r, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
@@ -276,7 +298,7 @@ func request(ctx context.Context, method, url string, body []byte) ([]byte, http
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	if err == nil && response.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s %s: %s: %s", method, url, response.Status, text)
+		err = fmt.Errorf("%s %s: %w: %s", method, url, statusError(response.StatusCode), text)
 	}
 	return text, response.Header, err
 }

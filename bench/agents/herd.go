@@ -28,6 +28,15 @@ type herd struct {
 
 // watch starts a client for each path, which ends with ? or &, and returns when all of them wait.
 func (a *agent) watch(ctx context.Context, paths []string) (*herd, error) {
+	h, err := a.startHerd(ctx, paths)
+	if err != nil {
+		return nil, err
+	}
+	return h, harness.Sleep(ctx, 2*time.Second)
+}
+
+// startHerd is like watch, but does not wait for the clients to connect.
+func (a *agent) startHerd(ctx context.Context, paths []string) (*herd, error) {
 	indexes := make(map[string]string)
 	for _, path := range paths {
 		if indexes[path] == "" {
@@ -46,7 +55,7 @@ func (a *agent) watch(ctx context.Context, paths []string) (*herd, error) {
 			time.Sleep(50 * time.Millisecond)
 		}
 	}
-	return h, harness.Sleep(ctx, 2*time.Second)
+	return h, nil
 }
 
 // dialWithoutLinger opens a connection that frees its port when it is closed. Three herds in TIME_WAIT would use up all ports.

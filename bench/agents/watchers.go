@@ -120,11 +120,19 @@ func (c *cluster) largeAnswer(ctx context.Context, f *harness.Figures) error {
 	return c.oneAndMany(ctx, f, "all checks", checksPath, 1, func(version int) error { return c.last().setChecks(ctx, 0, 1, version) })
 }
 
+// prefixPath has 1 MB after fillPrefix.
+const prefixPath = "/v1/kv/config/?recurse&"
+
+// fillPrefix writes 4,000 keys with values of 100 bytes.
+func (c *cluster) fillPrefix(ctx context.Context) error {
+	return inParallel(4000, func(i int) error { return c.put(ctx, fmt.Sprint("config/", i), 0) })
+}
+
 func (c *cluster) largePrefix(ctx context.Context, f *harness.Figures) error {
-	if err := inParallel(4000, func(i int) error { return c.put(ctx, fmt.Sprint("config/", i), 0) }); err != nil {
+	if err := c.fillPrefix(ctx); err != nil {
 		return err
 	}
-	return c.oneAndMany(ctx, f, "a prefix", "/v1/kv/config/?recurse&", 5, func(version int) error { return c.put(ctx, "config/0", version) })
+	return c.oneAndMany(ctx, f, "a prefix", prefixPath, 5, func(version int) error { return c.put(ctx, "config/0", version) })
 }
 
 // ownDatacenter compares a watcher of the names of 100 services that names the agent's datacenter with one that does not.
