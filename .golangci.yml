@@ -54,7 +54,7 @@ linters:
           allow: [bytes$, cmp$, crypto/sha256$, encoding/binary$, errors$, fmt$, iter$, maps$, math/bits$, math/rand/v2$, net/netip$, slices$,
             strconv$, strings$, time$,
             github.com/hearsay-gossip/hearsay/core/census$, github.com/hearsay-gossip/hearsay/core/draw$, github.com/hearsay-gossip/hearsay/core/effect$,
-            github.com/hearsay-gossip/hearsay/core/congestion$, github.com/hearsay-gossip/hearsay/core/internal/flow$,
+            github.com/hearsay-gossip/hearsay/core/congestion, github.com/hearsay-gossip/hearsay/core/internal/flow$,
             github.com/hearsay-gossip/hearsay/core/sketch$, github.com/hearsay-gossip/hearsay/core/sorted$,
             github.com/hearsay-gossip/hearsay/core/broadcast/internal,
             github.com/hearsay-gossip/hearsay/internal/glob$, github.com/hearsay-gossip/hearsay/internal/index$,

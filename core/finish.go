@@ -51,10 +51,10 @@ func (m *Machine) finish(now Time) {
 
 // testQueue sends the pings that the congestion control needs: a scout, or that of a drain.
 func (m *Machine) testQueue(now Time) {
-	if id, ok := m.control.NextScout(now); ok {
+	if id, ok := m.control.Scouts.NextScout(now); ok {
 		m.swim.Scout(now, id)
 	}
-	if id, ping := m.control.ProbeRTT(now); ping {
+	if id, ping := m.control.Drains.ProbeRTT(now); ping {
 		if _, _, known := m.swim.Reach(id); known {
 			m.swim.Ping(id, Datagram)
 		}
@@ -113,7 +113,7 @@ func (m *Machine) deliverEvents(now Time) {
 			m.messages.Forget(now, e.ID)
 			m.admission.Forget(e.ID)
 			m.space.Forget(e.ID)
-			m.control.Forget(e.ID)
+			m.control.Host.Forget(e.ID)
 			m.clocks.Forget(e.ID)
 			m.copies.OnMember(e.ID)
 			m.facts.OnMember(e.ID)

@@ -122,26 +122,26 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.swim.OnPause(now, gap)
 		m.routes.OnPause(now)
 		m.ledger.OnPause(now)
-		m.control.OnPause(now)
+		m.control.Host.OnPause(now)
 	}
-	m.control.OnWait(now, gap)
+	m.control.Host.OnWait(now, gap)
 	if _, corrects := in.(*Clock); !corrects {
 		m.facts.Expire(now) // the Tick for that may wait behind other input
 	}
 	switch in := in.(type) {
 	case *Receive:
 		m.evidence.OnHeard()
-		m.control.OnPacketWait(now, in.Waited)
+		m.control.Host.OnPacketWait(now, in.Waited)
 		if in.From.Lane == Datagram {
-			m.control.OnDatagram(now)
+			m.control.Host.OnDatagram(now)
 		}
 		m.unwrap(now, in)
 	case *Outdated:
 		m.swim.TellOutdated(now, in.From)
 	case *Unread:
-		m.control.OnUnread(now, in.Waited)
+		m.control.Host.OnUnread(now, in.Waited)
 		if in.Waited > 0 {
-			m.control.OnDatagram(now)
+			m.control.Host.OnDatagram(now)
 		}
 	case Tick:
 		m.tick(now)
@@ -225,11 +225,11 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		m.writes.OnPause() // the monotonic clock may have stood still
 		m.clocks.Set(now, in.Wall)
 	case PrepareLeave:
-		m.control.OnLeave(now)
+		m.control.Drains.OnLeave(now)
 		m.messages.AskForDigests(now)
 		m.messages.Flush(now)
 	case *Leave:
-		m.control.OnLeave(now)
+		m.control.Drains.OnLeave(now)
 		m.messages.Flush(now) // nothing repeats a message that is sent once
 		in.Asked = m.swim.Leave(now)
 	case Stop:
@@ -285,7 +285,7 @@ func (m *Machine) tick(now Time) {
 	m.ledger.Tick(now)
 	m.roster.trim(now)
 	m.electorate.trim(now)
-	m.control.OnUnread(now, 0)
+	m.control.Host.OnUnread(now, 0)
 }
 
 // Deadline returns when the machine next wants a Tick. It is in the past while messages wait to
@@ -295,7 +295,7 @@ func (m *Machine) Deadline() Time {
 	ofMachines := min(m.swimDeadline, m.gossip.deadline(), m.messages.Deadline(), m.facts.Deadline(), m.copies.Deadline(),
 		m.opinions.Deadline(), m.routes.Deadline(), m.ledger.Deadline())
 	ofParts := min(m.joiner.Deadline(), m.contact.Deadline(), m.sync.Deadline(), m.writes.Deadline(), m.confirm.Deadline(), m.loader.Deadline())
-	return min(ofMachines, ofParts, m.control.Deadline())
+	return min(ofMachines, ofParts, m.control.Scouts.Deadline(), m.control.Drains.Deadline())
 }
 
 func (m *Machine) erase(now Time, in *Erase) (wire.Dot, error) {
@@ -312,5 +312,5 @@ func (m *Machine) erase(now Time, in *Erase) (wire.Dot, error) {
 func (m *Machine) setWall(now Time, wall int64) {
 	m.facts.SetWall(now, wall)
 	m.swim.SetWall(now, wall)
-	m.control.SetWall(now, wall)
+	m.control.Drains.SetWall(now, wall)
 }

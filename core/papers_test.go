@@ -16,7 +16,7 @@ func TestPapersPageNamesWhatExists(t *testing.T) {
 		t.Fatal(err)
 	}
 	var source strings.Builder
-	for _, pattern := range []string{"../member/*.go", "../wire/*.go", "*.go", "*/*.go", "*/*/*.go"} {
+	for _, pattern := range []string{"../member/*.go", "../wire/*.go", "*.go", "*/*.go", "*/*/*.go", "*/internal/*/*.go"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %v", pattern, err)

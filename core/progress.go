@@ -9,7 +9,7 @@ func (m *Machine) onProgress(now Time, in *Progress) {
 	m.joiner.OnProgress(now, in.Addr)
 	m.incoming.OnProgress(now, in.Peer)
 	m.sync.Reply().OnProgress(now, in.Peer)
-	m.control.OnProgress(now)
+	m.control.Streams.OnProgress(now)
 	m.facts.OnProgress(now, in.Peer)
 	m.writes.Broadcasts().OnProgress(now, in.Peer)
 	m.messages.OnProgress(now, in.Peer)

@@ -378,7 +378,7 @@ type WrongClock = clocks.WrongClock
 func (m *Machine) WrongClocks() []WrongClock { return m.clocks.Wrong() }
 
 // Congestion returns whether this node has fallen back to plain gossip, and how its budget for extra work stands.
-func (m *Machine) Congestion(now Time) congestion.Status { return m.control.Status(now) }
+func (m *Machine) Congestion(now Time) congestion.Status { return m.control.Gauge.Status(now) }
 
 // Overdue reports whether the next Tick may find that a probe or a broadcast has no answer; see [Unread].
 func (m *Machine) Overdue(now Time) bool {

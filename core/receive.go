@@ -145,7 +145,7 @@ func (m *Machine) handle(now Time, from Peer, in *wire.Received) {
 	case *wire.Refusal:
 		m.swim.OnRefusal(now, from, msg)
 	case *wire.Congested:
-		m.control.OnNotice(now)
+		m.control.Traffic.OnNotice(now)
 	case *wire.Late:
 		m.swim.OnLate(now, from, msg)
 	case *wire.Observed:

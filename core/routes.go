@@ -55,7 +55,7 @@ func (m *Machine) onRerouted(now Time, id member.NodeID) {
 // doubtSilent tests the paths to all members that owe an answer. Their timeouts may have been put down to a queue.
 func (m *Machine) doubtSilent(now Time) {
 	for id := range m.swim.Others() {
-		if m.control.Timeouts(id) > 0 {
+		if m.control.Peers.Timeouts(id) > 0 {
 			m.routes.Doubt(now, id)
 		}
 	}

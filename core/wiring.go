@@ -41,7 +41,7 @@ func (m *Machine) startMachines(now Time) {
 	m.control = congestion.New(now, congestion.Config{
 		Period: cfg.Timing.ProbePeriod, Timeout: cfg.Timing.ProbeTimeout, Peers: func() int { return m.swim.Live() - 1 },
 	})
-	m.control.SetWall(0, cfg.Wall)
+	m.control.Drains.SetWall(0, cfg.Wall)
 	m.metadata = metadata.New(metadata.Config{
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Keys: cfg.Keys, Out: &m.out,
 		Broadcast: m.broadcastMetadata,
@@ -50,13 +50,13 @@ func (m *Machine) startMachines(now Time) {
 		ID: cfg.ID, PublicKey: cfg.PublicKey, Name: cfg.Name, Epoch: cfg.Epoch, Cluster: cfg.Cluster,
 		Addrs: cfg.Addrs, Anchor: cfg.Anchor, Timing: cfg.Timing.Timing, PairWaits: cfg.PairWaits, MembersMax: cfg.MembersMax,
 		Keys: cfg.Keys, Rand: cfg.Rand, Out: &m.out, Root: func() wire.Root { return m.sync.Root() },
-		Wall: cfg.Wall, RTT: m.space.RTT, Zone: m.Zone, Held: cfg.Held, Intern: cfg.Intern, Congestion: m.control,
+		Wall: cfg.Wall, RTT: m.space.RTT, Zone: m.Zone, Held: cfg.Held, Intern: cfg.Intern, Congestion: swimCongestion(m.control),
 		Lane:    func(id member.NodeID) Lane { return m.routes.Lane(id) },
 		Scouted: func(now Time, id member.NodeID, sent Time) { m.routes.OnScout(now, id, sent) },
 	})
 	m.gossip = gossip{swim: m.swim, out: &m.out, interval: cfg.Timing.GossipInterval, fanout: cfg.Timing.Fanout}
 	m.routes = route.New(route.Config{
-		Members: m.swim, Congestion: m.control, Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax,
+		Members: m.swim, Congestion: routeCongestion(m.control), Out: &m.out, Rand: cfg.Rand, Period: cfg.Timing.ProbePeriod, PayloadMax: cfg.PayloadMax,
 		Rerouted: m.onRerouted,
 	})
 	m.roster = roster{
@@ -77,10 +77,10 @@ func (m *Machine) startMachines(now Time) {
 		ID: cfg.ID, Epoch: cfg.Epoch, Anchor: cfg.Anchor, Cluster: cfg.Cluster, Out: &m.out,
 		Wall: cfg.Wall, PayloadMax: cfg.PayloadMax, State: cfg.Shared, Limits: cfg.SharedLimits,
 		Members: electorate, Alive: electorate.alive, Start: electorate.start, Fetches: func() bool { return m.loader.HasBegun() },
-		Delayed: m.reached(congestion.Delayed), Recovering: m.reached(congestion.Recovery), Rest: m.control.Rest,
+		Delayed: m.reached(congestion.Delayed), Recovering: m.reached(congestion.Recovery), Rest: m.control.Gauge.Rest,
 		Flows:     func(id member.NodeID) bool { return m.swim.Supports(id, wire.FeatureFlow) },
 		Broadcast: func(now Time, e *facts.Entry) bool { return m.writes.AddShared(now, e) },
-		LinkFull:  m.control.LinkFull,
+		LinkFull:  m.control.Streams.LinkFull,
 		Withheld:  func() (uint64, bool) { return m.writes.Withheld() },
 		Arriving:  func(now Time) bool { return m.writes.Arriving(now) },
 		Lagging:   func() bool { return m.ledger.Lagging() },
@@ -102,7 +102,7 @@ func (m *Machine) broadcastConfig() broadcast.Config {
 func (m *Machine) startParts(now Time, seq wire.Seq) {
 	cfg, out, rumors := &m.cfg, &m.out, &m.gossip.rumors
 	m.evidence = evidence.New(now, evidence.Config{
-		Node: forEvidence{m}, ID: cfg.ID, Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Routes: m.routes, Control: m.control,
+		Node: forEvidence{m}, ID: cfg.ID, Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Routes: m.routes, Control: evidenceCongestion(m.control),
 		Search: &m.search, Incoming: &m.incoming, Out: out, Timing: cfg.Timing.Timing,
 	})
 	m.ledger = m.evidence.Ledger()
@@ -110,13 +110,13 @@ func (m *Machine) startParts(now Time, seq wire.Seq) {
 		Node: forAdmission{m}, Swim: m.swim, Metadata: m.metadata, Rumors: rumors, Out: out, Rule: cfg.Admit,
 	})
 	m.metaSync = metasync.New(metasync.Config{
-		Node: forMetaSync{m}, Swim: m.swim, Metadata: m.metadata, Ledger: m.ledger, Control: m.control, Out: out,
+		Node: forMetaSync{m}, Swim: m.swim, Metadata: m.metadata, Ledger: m.ledger, Control: metasyncCongestion(m.control), Out: out,
 		PayloadMax: cfg.PayloadMax, Period: cfg.Timing.ProbePeriod,
 	})
 	out.AddMetadata = m.metaSync.Add
 	m.sync = antientropy.New(antientropy.Config{
 		Node: forAntiEntropy{m}, Rejected: m.admission, Swim: m.swim, Metadata: m.metadata, Rumors: rumors,
-		Ledger: m.ledger, Control: m.control, Incoming: &m.incoming, Out: out, Interval: cfg.Timing.SyncInterval,
+		Ledger: m.ledger, Control: m.control.Gauge, Incoming: &m.incoming, Out: out, Interval: cfg.Timing.SyncInterval,
 	})
 	m.joiner, m.contact = join.New(join.Config{
 		Node: forJoin{m}, Reply: m.sync.Reply(), Swim: m.swim, Metadata: m.metadata, Facts: m.facts, Messages: m.messages,
@@ -131,13 +131,14 @@ func (m *Machine) startParts(now Time, seq wire.Seq) {
 	m.clocks = clocks.New(clocks.Config{Swim: m.swim, Out: out, Wall: cfg.Wall, Apply: m.setWall})
 	m.writes = writes.New(now, writes.Config{
 		Node: forWrites{m}, Swim: m.swim, Facts: m.facts, Metadata: m.metadata, Broadcast: m.broadcastConfig(),
+		Control: writesCongestion(m.control),
 	})
 	m.confirm = confirm.New(confirm.Config{
-		ID: cfg.ID, Swim: m.swim, Facts: m.facts, Control: m.control, Out: out, Broadcasts: m.writes.Broadcasts(), Topic: writes.Topic,
+		ID: cfg.ID, Swim: m.swim, Facts: m.facts, Control: confirmCongestion(m.control), Out: out, Broadcasts: m.writes.Broadcasts(), Topic: writes.Topic,
 		Backlogged: m.writes.Backlogged, Hurry: m.writes.Hurry, Claimed: m.writes.OnClaim,
 	})
 	m.copies, m.holder = copies.New(copies.Config{
-		ID: cfg.ID, Disk: cfg.Disk, Members: m.swim, Writes: writeProgress{m.facts, m.confirm}, Congestion: m.control, Out: out,
+		ID: cfg.ID, Disk: cfg.Disk, Members: m.swim, Writes: writeProgress{m.facts, m.confirm}, Congestion: copiesCongestion(m.control), Out: out,
 		Unanswered: m.routes.Doubt, Cut: m.routes.Cut, Zone: m.Zone, Fill: func() { m.writes.Fill(out, cfg.PayloadMax) },
 	})
 }
@@ -303,5 +304,5 @@ func (n forEvidence) AskMetadata(now Time, peer Peer, owner member.NodeID) {
 
 // reached returns a function that reports whether the congestion control is in a state, or a later one.
 func (m *Machine) reached(s congestion.State) func(Time) bool {
-	return func(now Time) bool { return m.control.State(now) >= s }
+	return func(now Time) bool { return m.control.Gauge.State(now) >= s }
 }

@@ -9,7 +9,7 @@ import (
 
 // Room returns which publishers may send a message of some size now. Those that cannot wait are the only exception.
 func (ts *turns) Room(now member.Time, size int) congestion.Room {
-	window := ts.cfg.Congestion.Window(now, smallWindow)
+	window := ts.cfg.Congestion.Throttle.Window(now, smallWindow)
 	isLarge, ahead := ts.isLarge(size), &ts.receipts.own
 	if !isLarge { // it overtakes what waits in the streams
 		ahead = &ts.receipts.ownSmall
@@ -38,9 +38,9 @@ func (ts *turns) Outruns(now member.Time) bool {
 // fills reports whether a further message would wait in this node for a window that has shrunk.
 func (ts *turns) fills(now member.Time, window int, own *load) bool {
 	switch {
-	case len(ts.sending) > 0 && !ts.cfg.Congestion.Cautious(now): // the links that have had their turn would send the next message alone
+	case len(ts.sending) > 0 && !ts.cfg.Congestion.Throttle.Cautious(now): // the links that have had their turn would send the next message alone
 		return true
-	case ts.rest.Running(now), ts.cfg.Congestion.Draining(now):
+	case ts.rest.Running(now), ts.cfg.Congestion.Throttle.Draining(now):
 		return true
 	case own.count == 0:
 		return false
@@ -51,7 +51,7 @@ func (ts *turns) fills(now member.Time, window int, own *load) bool {
 
 // spare returns how many bytes of urgent messages may wait for the smallest window.
 func (ts *turns) spare(now member.Time) int {
-	if ts.cfg.Congestion.CPUDelay(now) > 0 { // a full datagram takes hardly more CPU time than half of one
+	if ts.cfg.Congestion.Delays.CPUDelay(now) > 0 { // a full datagram takes hardly more CPU time than half of one
 		return ts.cfg.PayloadMax
 	}
 	return ts.cfg.PayloadMax / 2

@@ -28,7 +28,7 @@ func (rc *receipts) onChunkAcked(now member.Time, p *piece) {
 // tookLong reports whether the length of the route does not explain the time that a message has been under way.
 func (rc *receipts) tookLong(took time.Duration) bool {
 	const trips = 4 // of TCP, TLS, the chunk and its next hop
-	return took >= narrowAfter+trips*min(rc.cfg.Congestion.Overall().Mean, rc.cfg.Timing.RTOStart)
+	return took >= narrowAfter+trips*min(rc.cfg.Congestion.Delays.Overall().Mean, rc.cfg.Timing.RTOStart)
 }
 
 // exceedsAllowance reports whether a further large message should wait. If nothing is answered, the network may be broken rather than slow.
@@ -37,7 +37,7 @@ func (rc *receipts) exceedsAllowance(now member.Time) bool {
 		return false
 	}
 	a, began := &rc.allowance, rc.spreading[0].published
-	answered := max(rc.links.pace.Last(), rc.cfg.Congestion.NewestAnswered()) > began
+	answered := max(rc.links.pace.Last(), rc.cfg.Congestion.Losses.NewestAnswered()) > began
 	narrow := a.Narrow(now) || (answered && rc.tookLong(now.Sub(began)))
 	return narrow && int64(rc.own.spreading) >= a.Bytes(now)
 }
@@ -64,7 +64,7 @@ func (rc *receipts) hasStalled(now member.Time, t *tally) bool {
 	if t.released && t.acked != 0 {
 		progress, patience = t.acked, min(rc.links.pace.Limit(), narrowAfter)
 	}
-	return now.Sub(progress) >= patience && rc.cfg.Congestion.Unqueued(now)
+	return now.Sub(progress) >= patience && rc.cfg.Congestion.Delays.Unqueued(now)
 }
 
 // onSpread ends the spreading of a message, and of the earlier ones that are no larger. Streams keep their order, so

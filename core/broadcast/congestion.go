@@ -39,13 +39,13 @@ func (l *lane) queuedUntil(p *piece, timeout time.Duration) member.Time {
 
 // isBacklogged reports whether a queue before all peers explains why the chunks of messages are late.
 func (s *common) isBacklogged() bool {
-	return !s.cfg.Batched && s.cfg.Congestion.State(s.now) >= congestion.Congested
+	return !s.cfg.Batched && s.cfg.Congestion.Gauge.State(s.now) >= congestion.Congested
 }
 
 // noteChunk notes that a chunk is sent or received. Those of writes have a window that keeps them from filling a link.
 func (s *common) noteChunk(now member.Time) {
 	if !s.cfg.Batched {
-		s.cfg.Congestion.OnLargeMessage(now)
+		s.cfg.Congestion.Streams.OnLargeMessage(now)
 	}
 }
 

@@ -21,7 +21,7 @@ func (ls *links) backedUp(lane *lane) bool { return lane.InFlight() > 2*ls.cfg.P
 func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece) bool {
 	control, lane := tr.cfg.Congestion, &l.lanes[which]
 	overtaken := lane.NewestAcked() > p.LastSent()
-	if overtaken || !control.Detoured(l.peer.ID, p.LastSent()) || tr.livePeer(l.peer.ID) == nil {
+	if overtaken || !control.Detours.Detoured(l.peer.ID, p.LastSent()) || tr.livePeer(l.peer.ID) == nil {
 		return false
 	}
 	if which == wire.LaneBulk {
@@ -29,7 +29,7 @@ func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece)
 	}
 	var until member.Time
 	switch {
-	case control.State(now) >= congestion.Congested:
+	case control.Gauge.State(now) >= congestion.Congested:
 		until = max(lane.LastAck(), p.LastSent()).Add(bulkTimeoutMax)
 	case tr.links.backedUp(lane):
 		until = max(lane.LastAck(), p.FirstSent()).Add(bulkTimeoutStart)
@@ -40,7 +40,7 @@ func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece)
 	if waited := now.Sub(p.FirstSent()); now >= tr.links.detoursJudged.Add(detourLook) && waited >= tr.links.detourLimit(l) {
 		tr.links.detoursJudged = now
 		if tr.links.mostDetoursAreLate(now) {
-			control.OnDetourBacklog(now, waited)
+			control.Detours.OnDetourBacklog(now, waited)
 		}
 	}
 	tr.links.setDue(lane, p, min(until, now.Add(detourLook)))
@@ -51,7 +51,7 @@ func (tr *tree) awaitDetour(now member.Time, l *link, which wire.Lane, p *piece)
 // something later shows that.
 func (tr *tree) awaitChunkAck(now member.Time, l *link, p *piece) bool {
 	lane := &l.lanes[wire.LaneBulk]
-	overtaken := tr.cfg.Congestion.Overtaken(p.LastSent()) && !tr.isBacklogged()
+	overtaken := tr.cfg.Congestion.Losses.Overtaken(p.LastSent()) && !tr.isBacklogged()
 	waits := !tr.cfg.Batched && !overtaken && lane.mayHold(now, p, pauseWindows*tr.cfg.Timing.Window)
 	if waits {
 		tr.links.window.onAwaited(now, l, p.Item.broadcast)
@@ -62,7 +62,7 @@ func (tr *tree) awaitChunkAck(now member.Time, l *link, p *piece) bool {
 
 // detourLimit returns how long a piece may take on a detour that repeats a lost segment or two.
 func (ls *links) detourLimit(l *link) time.Duration {
-	return time.Second + 3*ls.cfg.Congestion.Shortest(l.peer.ID)
+	return time.Second + 3*ls.cfg.Congestion.Peers.Shortest(l.peer.ID)
 }
 
 // mostDetoursAreLate reports whether most links in use have a backlog on a detour, and not because their peers have stopped.
@@ -76,7 +76,7 @@ func (ls *links) mostDetoursAreLate(now member.Time) bool {
 		all++
 		oldest := now.Add(-lane.delay(now))
 		stuck := lane.NewestAcked() <= oldest && now.Sub(oldest) >= ls.detourLimit(l)
-		if stuck && ls.backedUp(lane) && ls.cfg.Congestion.Detoured(l.peer.ID, oldest) {
+		if stuck && ls.backedUp(lane) && ls.cfg.Congestion.Detours.Detoured(l.peer.ID, oldest) {
 			late++
 			hears = hears || now.Sub(l.heard) < bulkTimeoutMin
 		}

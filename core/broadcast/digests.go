@@ -71,8 +71,8 @@ func (dg *digests) announce(now member.Time, o *origin) {
 		dg.news = append(dg.news, o)
 	}
 	// Behind a queue, an earlier digest would only list what is still on its way.
-	queued := min(dg.cfg.Congestion.QueueDelay(now), exchangeEvery)
-	if o.source != nil && dg.cfg.Congestion.Detoured(o.source.peer.ID, now) { // streams leave few gaps
+	queued := min(dg.cfg.Congestion.Delays.QueueDelay(now), exchangeEvery)
+	if o.source != nil && dg.cfg.Congestion.Detours.Detoured(o.source.peer.ID, now) { // streams leave few gaps
 		queued = max(queued, bulkTimeoutMin)
 	}
 	dg.due = min(dg.due, max(now.Add(max(dg.cfg.Timing.HeardDelay, queued)), dg.rest.End()))
@@ -118,7 +118,7 @@ func (dg *digests) tick(now member.Time) {
 	if now < dg.due {
 		return
 	}
-	if dg.cfg.Congestion.State(now) >= congestion.Delayed { // meanwhile comparisons of roots find the gaps
+	if dg.cfg.Congestion.Gauge.State(now) >= congestion.Delayed { // meanwhile comparisons of roots find the gaps
 		dg.due = now.Add(exchangeEvery)
 		return
 	}
@@ -133,9 +133,9 @@ func (dg *digests) tick(now member.Time) {
 	if len(dg.news) > 0 {
 		dg.due = now.Add(dg.cfg.Timing.HeardDelay)
 	}
-	trip := dg.cfg.Congestion.Overall().Mean
+	trip := dg.cfg.Congestion.Delays.Overall().Mean
 	for i := dg.randomPeers(heardFanout) - 1; i >= 0; i-- {
-		trip = min(trip, dg.cfg.Congestion.Shortest(dg.picked[i].ID))
+		trip = min(trip, dg.cfg.Congestion.Peers.Shortest(dg.picked[i].ID))
 		dg.links.tell(dg.links.linkTo(dg.picked[i]), d.Message(wire.Heard{}))
 		dg.stats.HeardSent++
 	}
@@ -237,7 +237,7 @@ func (dg *digests) onRoot(now member.Time, l *link, r *wire.HeardRoot) {
 	if !again && dg.layout().IsFar(l.peer.ID) {
 		return // a broadcast that is on its way makes the roots differ once
 	}
-	rest := min(dg.cfg.Congestion.Rest(now), dg.cfg.Timing.Window/8)
+	rest := min(dg.cfg.Congestion.Gauge.Rest(now), dg.cfg.Timing.Window/8)
 	if now.Sub(dg.lastNews) < max(exchangeSettle, rest/2) && since < 2*max(exchangeEvery, rest) {
 		return // broadcasts are still on their way
 	}

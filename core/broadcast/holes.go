@@ -60,7 +60,7 @@ func (rp *repairs) got(now member.Time, o *origin, seq uint64) {
 	}
 	awaited, complete := r.pulls.OnArrival()
 	if awaited {
-		rp.cfg.Congestion.Repaired(now)
+		rp.cfg.Congestion.Budget.Repaired(now)
 	}
 	if complete {
 		r.retry, r.due = now, now
@@ -103,7 +103,7 @@ func (rp *repairs) gotChunk(now member.Time, b *broadcast, from *link, r *wire.R
 		p.asked = 0
 		rp.backlog.OnPushed(now, r.Age, first)
 		if first { // a node that only receives has no other sign of a backlog
-			rp.cfg.Congestion.OnStreamWait(now, b.origin.id, now.Sub(b.origin.repair.knownSince(now, b.seq)))
+			rp.cfg.Congestion.Streams.OnStreamWait(now, b.origin.id, now.Sub(b.origin.repair.knownSince(now, b.seq)))
 		}
 		p.until = rp.backlog.Until()
 	case first || p.asked == 1:

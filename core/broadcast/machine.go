@@ -274,7 +274,7 @@ func (m *Machine) Receive(now member.Time, from effect.Peer, t wire.Type, body [
 func (m *Machine) onRelay(now member.Time, l *link, r *wire.Relay) {
 	m.stats.Copies++
 	if !m.cfg.Batched {
-		m.cfg.Congestion.OnMessage(now)
+		m.cfg.Congestion.Drains.OnMessage(now)
 	}
 	o := m.heard.originOf(now, r.Origin, r.Epoch)
 	if o == nil {

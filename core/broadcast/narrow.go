@@ -34,7 +34,7 @@ func (ls *links) sampleThroughput(now member.Time, l *link, p *piece) {
 		return
 	}
 	keepsUp := lane.InFlight() < pacing.SampleBytes && lane.Waiting() == 0 // then the time is that of round trips
-	if keepsUp || sample < max(pacing.SlowMin, narrowTimes*ls.cfg.Congestion.Shortest(l.peer.ID)) || !ls.fewTake(now, sample/narrowTimes) {
+	if keepsUp || sample < max(pacing.SlowMin, narrowTimes*ls.cfg.Congestion.Peers.Shortest(l.peer.ID)) || !ls.fewTake(now, sample/narrowTimes) {
 		t.OnQuickSample()
 		return
 	}

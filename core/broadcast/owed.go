@@ -21,7 +21,7 @@ func (w *window) owe(now member.Time, l *link, b *broadcast) {
 		return
 	}
 	o := &w.owed
-	if w.cfg.Congestion.State(now) >= congestion.Delayed {
+	if w.cfg.Congestion.Gauge.State(now) >= congestion.Delayed {
 		o.OnOverload(now)
 	}
 	if !o.OverloadedSince(max(b.born, now.Add(-w.cfg.Timing.Window))) {

@@ -86,7 +86,7 @@ func (w *writer) control() {
 func (w *writer) pieces(now member.Time, which wire.Lane) {
 	lane := &w.l.lanes[which]
 	lane.Resend(func(n wire.Number, p *piece) { w.piece(now, which, n, p) })
-	window := w.links.cfg.Congestion.Window(now, smallWindow)
+	window := w.links.cfg.Congestion.Throttle.Window(now, smallWindow)
 	if which != wire.LaneSmall || window == smallWindow {
 		w.queued(now, which, lane.Waiting())
 		return
@@ -139,7 +139,7 @@ func (w *writer) piece(now member.Time, which wire.Lane, n wire.Number, p *piece
 	}
 	w.l.lanes[which].Wrote(now, p, size, !p.Item.passesOn())
 	ls.await(now, w.l, which, p)
-	ls.cfg.Congestion.OnSent(now, w.l.peer.ID, which, size)
+	ls.cfg.Congestion.Traffic.OnSent(now, w.l.peer.ID, which, size)
 }
 
 // relay completes the relay in links.msg with a broadcast or a chunk, writes it, and returns its

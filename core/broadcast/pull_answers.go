@@ -30,13 +30,13 @@ func (rp *repairs) onPull(now member.Time, l *link, p *wire.Pull) {
 	}
 	if !l.answering.Running(now) {
 		l.answered = nil
-		l.answering.Start(now, min(rp.cfg.Congestion.Standing(now)/2, pullEvery))
+		l.answering.Start(now, min(rp.cfg.Congestion.Delays.Standing(now)/2, pullEvery))
 	}
 	if !p.Chunks && slices.Contains(l.answered, o.id) { // a peer that only receives is the last to learn of a queue, and asks too often
 		rp.drops[drop.Pull]++
 		return
 	}
-	bytes := max(rp.cfg.Congestion.RepairWindow(now, repairBytes), wire.PayloadMax)
+	bytes := max(rp.cfg.Congestion.Throttle.RepairWindow(now, repairBytes), wire.PayloadMax)
 	give := giver{common: rp.common, links: rp.links, tree: rp.tree, l: l, bytes: bytes, chunks: repairChunks}
 	if rp.cfg.Congested != nil && rp.cfg.Congested(l.peer.ID) { // the answer to its last pull may still be in the queue
 		give.chunks = 0
@@ -113,7 +113,7 @@ func (g *giver) chunk(b *broadcast, i int) {
 	case g.isOnItsWay(b, i), g.takeBack(b, i), g.hasBetterWay():
 	case g.chunks == 0 || len(g.l.repairs) >= repairsMax:
 		g.drops[drop.Pull]++
-	case g.isDetourFull(), !g.cfg.Congestion.SpendCopy(g.now, len(b.chunk(i))):
+	case g.isDetourFull(), !g.cfg.Congestion.Budget.SpendCopy(g.now, len(b.chunk(i))):
 		g.trickle(b, i)
 	default:
 		g.chunks--
@@ -124,7 +124,7 @@ func (g *giver) chunk(b *broadcast, i int) {
 // isDetourFull reports whether chunks take seconds to a peer without UDP. No datagram measures that queue, and the peer's
 // pulls have waited in it, too.
 func (g *giver) isDetourFull() bool {
-	detoured := g.cfg.Congestion.Detoured(g.l.peer.ID, g.now.Add(-g.cfg.Timing.Window))
+	detoured := g.cfg.Congestion.Detours.Detoured(g.l.peer.ID, g.now.Add(-g.cfg.Timing.Window))
 	return detoured && !g.cfg.Batched && g.l.lanes[wire.LaneBulk].delay(g.now) >= bulkTimeoutMax
 }
 
@@ -134,7 +134,7 @@ func (g *giver) trickle(b *broadcast, chunk int) {
 	overdue := g.now.Sub(max(b.born, b.handed)) >= g.cfg.Timing.Window/2
 	responsible := b.hops == 0 || g.livePeer(b.origin.id) == nil
 	lane := &g.l.lanes[wire.LaneBulk]
-	idle := g.cfg.Congestion.Unqueued(g.now) && g.cfg.Congestion.State(g.now) < congestion.Delayed
+	idle := g.cfg.Congestion.Delays.Unqueued(g.now) && g.cfg.Congestion.Gauge.State(g.now) < congestion.Delayed
 	hasRoom := (overdue && lane.chunks() == 0) || (idle && !lane.full() && !lane.slow && !g.isDetourFull())
 	if g.cfg.Batched || b.content == nil || !responsible || !hasRoom {
 		g.drops[drop.Pull]++

@@ -49,7 +49,7 @@ func (tr *tree) push(now member.Time, l *link, p push, delegate bool, span wire.
 		return false
 	}
 	q.Item = cargo{chunk: int32(p.chunk), delegate: delegate, span: span, depth: p.depth, turn: p.turn}
-	tr.receipts.attach(q, p.broadcast, p.tally, lane.silent || tr.cfg.Congestion.Pace(now, l.peer.ID) == congestion.Slow)
+	tr.receipts.attach(q, p.broadcast, p.tally, lane.silent || tr.cfg.Congestion.Peers.Pace(now, l.peer.ID) == congestion.Slow)
 	tr.stats.QueueBytes += p.broadcast.chunkSize(p.chunk)
 	tr.links.wake(l, tr.cfg.Timing.BatchWindow)
 	return true

@@ -268,7 +268,7 @@ func (rc *receipts) closePiece(now member.Time, t *tally) {
 		rc.rollback.Doubt(t.seq)
 	}
 	if 2*t.reached > t.live {
-		rc.cfg.Congestion.Carried(t.bytes)
+		rc.cfg.Congestion.Budget.Carried(t.bytes)
 	}
 	if t.reached >= t.live {
 		rc.stats.Latency.Add(now.Sub(t.published), 1)

@@ -130,7 +130,7 @@ func (rp *repairs) tickOrigin(now member.Time, o *origin) {
 		r.due = r.retry
 	case r.glutted.Running(now), r.noRoom && rp.intake.crowded(), rp.intake.digests.joining && rp.intake.digests.awaitsBaseline(now):
 		r.due = now.Add(delay)
-	case !rp.cfg.Congestion.Spend(now, congestion.Repair):
+	case !rp.cfg.Congestion.Budget.Spend(now, congestion.Repair):
 		r.due = now.Add(delay)
 	default:
 		rp.pull(now, o, ripe)
@@ -199,7 +199,7 @@ func (rp *repairs) liveOrigin(o *origin) *effect.Contact {
 // ask sends a pull for the missing broadcasts in (after, to]. It returns false if there are none.
 func (rp *repairs) ask(o *origin, peer *link, after, to uint64) bool {
 	encoded := rp.runs[:0]
-	most := min(max(rp.cfg.Congestion.RepairWindow(rp.now, gap.PullMax), pullFew), o.repair.pulls.Limit())
+	most := min(max(rp.cfg.Congestion.Throttle.RepairWindow(rp.now, gap.PullMax), pullFew), o.repair.pulls.Limit())
 	last, runs, left := uint64(0), 0, uint64(most)
 	for at := max(o.Base(), after); runs < pullRuns && left > 0; {
 		hole, ok := o.NextHole(at, to)

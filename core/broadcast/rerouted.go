@@ -20,7 +20,7 @@ func (m *Machine) Rerouted(now member.Time, id member.NodeID) {
 			continue
 		}
 		if p.Bytes() > paid {
-			if !m.cfg.Congestion.Spend(now, congestion.Retry) {
+			if !m.cfg.Congestion.Budget.Spend(now, congestion.Retry) {
 				return
 			}
 			paid = m.cfg.PayloadMax

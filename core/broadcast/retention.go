@@ -27,7 +27,7 @@ func (w *window) onUnderWay(now member.Time, age time.Duration, slow bool) bool 
 	if w.cfg.Batched || age < w.cfg.Timing.Window/4 {
 		return false
 	}
-	heldUp := slow || w.awaited.Running(now) || w.cfg.Congestion.State(now) != congestion.Open
+	heldUp := slow || w.awaited.Running(now) || w.cfg.Congestion.Gauge.State(now) != congestion.Open
 	if heldUp {
 		w.awaited.Start(now, w.cfg.Timing.Window)
 	}
@@ -45,7 +45,7 @@ func (w *window) onAwaited(now member.Time, l *link, b *broadcast) {
 // onRepair notes that a pull has brought or fetched a message of some age.
 func (w *window) onRepair(now member.Time, age time.Duration) {
 	if w.onUnderWay(now, age, age >= w.cfg.Timing.Window*3/4) {
-		w.cfg.Congestion.OnLateRepair(now)
+		w.cfg.Congestion.Drains.OnLateRepair(now)
 	}
 }
 
@@ -62,13 +62,13 @@ func (rp *repairs) awaits(now member.Time, o *origin, since member.Time) bool {
 	}
 	if rp.liveOrigin(o) == nil {
 		gone := rp.cfg.Timing.Window
-		if rp.cfg.Congestion.State(now) != congestion.Open { // a full link may have hidden its answers
+		if rp.cfg.Congestion.Gauge.State(now) != congestion.Open { // a full link may have hidden its answers
 			gone *= pauseWindows
 		}
 		return now < rp.window.expiry(since) && now.Sub(max(since, o.repair.live)) < gone
 	}
 	o.repair.live = now
-	if rp.cfg.Congestion.State(now) >= congestion.Delayed {
+	if rp.cfg.Congestion.Gauge.State(now) >= congestion.Delayed {
 		rp.window.onUnderWay(now, now.Sub(since), false)
 	}
 	until := rp.window.expiry(since)

@@ -49,7 +49,7 @@ func TestTheBudgetPaysForResendsOnANewRoute(t *testing.T) {
 		w.runFor(time.Millisecond)
 		n := w.nodes[0]
 		for spends := broke; spends; {
-			spends = n.cfg.Congestion.Spend(w.now, congestion.Retry)
+			spends = n.cfg.Congestion.Budget.Spend(w.now, congestion.Retry)
 		}
 		n.Rerouted(w.now, idOf(1))
 		if got := n.Stats().Retransmits; got != want {

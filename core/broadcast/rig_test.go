@@ -142,7 +142,7 @@ func (n *node) boot(epoch member.Epoch, change ...func(*Config)) {
 func (w *world) acquainted(rtt time.Duration) {
 	for _, n := range w.nodes {
 		for range 20 {
-			n.cfg.Congestion.Measure(w.now.Add(rtt), member.NodeID{}, w.now)
+			n.cfg.Congestion.Sampler.Measure(w.now.Add(rtt), member.NodeID{}, w.now)
 		}
 	}
 }

@@ -84,11 +84,11 @@ func (m *Machine) CheckNumbers(now member.Time, id member.NodeID) {
 	if b.chunked {
 		chunk = wire.Chunks(b.size) - 1
 	}
-	if peer == nil || m.shareOf(b, id) != b || m.cfg.Congestion.State(now) >= congestion.Delayed {
+	if peer == nil || m.shareOf(b, id) != b || m.cfg.Congestion.Gauge.State(now) >= congestion.Delayed {
 		return
 	}
 	l := m.links.linkTo(*peer)
-	if l.lanes[wire.LaneBulk].Len() == 0 && m.cfg.Congestion.Spend(now, congestion.Retry) {
+	if l.lanes[wire.LaneBulk].Len() == 0 && m.cfg.Congestion.Budget.Spend(now, congestion.Retry) {
 		m.tree.push(now, l, push{broadcast: b, chunk: chunk}, false, wire.Span{})
 	}
 }

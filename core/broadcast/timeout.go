@@ -28,7 +28,7 @@ func (ls *links) timeoutOf(l *link, which wire.Lane) time.Duration {
 		}
 		return min(bulkTimeoutStart+ls.sharedWait(l), bulkTimeoutMax)
 	}
-	if d, ok := ls.cfg.Congestion.Timeout(ls.now, l.peer.ID); ok {
+	if d, ok := ls.cfg.Congestion.Peers.Timeout(ls.now, l.peer.ID); ok {
 		return min(max(d, ls.cfg.Timing.RTOMin), timeoutMax)
 	}
 	return ls.timeout()
@@ -50,7 +50,7 @@ func (ls *links) sharedWait(l *link) time.Duration {
 
 // timeout returns the timeout for a peer whose round trips were never measured.
 func (ls *links) timeout() time.Duration {
-	if rtt := ls.cfg.Congestion.Overall(); rtt.Known() {
+	if rtt := ls.cfg.Congestion.Delays.Overall(); rtt.Known() {
 		return min(max(rtt.Timeout(), ls.cfg.Timing.RTOMin), timeoutMax)
 	}
 	return ls.cfg.Timing.RTOStart
@@ -62,24 +62,24 @@ func (ls *links) timeout() time.Duration {
 func (ls *links) measure(now member.Time, l *link, which wire.Lane, p *piece) {
 	switch control := ls.cfg.Congestion; {
 	case ls.cfg.Timing.AckDelay != 0:
-		control.Answered(now, l.peer.ID)
+		control.Sampler.Answered(now, l.peer.ID)
 	case which == wire.LaneBulk:
-		ackLost := p.Tries() > 1 && now.Sub(p.LastSent()) <= ls.timeoutOf(l, wire.LaneSmall) && control.State(now) < congestion.Delayed
+		ackLost := p.Tries() > 1 && now.Sub(p.LastSent()) <= ls.timeoutOf(l, wire.LaneSmall) && control.Gauge.State(now) < congestion.Delayed
 		if !ackLost {
 			l.lanes[which].rtt.Add(now.Sub(p.FirstSent()))
 		}
 	case ls.isStraggler(l, &l.lanes[which], p.FirstSent()):
 	case p.Tries() == 1:
-		control.Measure(now, l.peer.ID, p.LastSent())
+		control.Sampler.Measure(now, l.peer.ID, p.LastSent())
 	default:
-		control.MeasureCopies(now, l.peer.ID, p.FirstSent(), p.LastSent())
+		control.Sampler.MeasureCopies(now, l.peer.ID, p.FirstSent(), p.LastSent())
 	}
 }
 
 // isStraggler reports whether the ack for a piece that was sent at a time has waited in a TCP fallback, while datagrams have overtaken
 // it. Its delay is then that of a lost segment, and would stretch the timeouts of a path that is quick again.
 func (ls *links) isStraggler(l *link, lane *lane, sent member.Time) bool {
-	return lane.NewestAcked() > sent && ls.cfg.Congestion.Detoured(l.peer.ID, ls.now) && ls.now.Sub(sent) >= bulkTimeoutMin
+	return lane.NewestAcked() > sent && ls.cfg.Congestion.Detours.Detoured(l.peer.ID, ls.now) && ls.now.Sub(sent) >= bulkTimeoutMin
 }
 
 // restartBulk treats the messages to a peer that it has not acknowledged as just sent. Its pause says nothing about the
@@ -118,7 +118,7 @@ const queueLook = 250 * time.Millisecond
 
 // nextLook returns when to look at a datagram whose ack is due at a time.
 func (ls *links) nextLook(now, due member.Time) member.Time {
-	if due.Sub(now) <= queueLook || ls.cfg.Congestion.State(now) == congestion.Open {
+	if due.Sub(now) <= queueLook || ls.cfg.Congestion.Gauge.State(now) == congestion.Open {
 		return due
 	}
 	return now.Add(queueLook)
@@ -127,7 +127,7 @@ func (ls *links) nextLook(now, due member.Time) member.Time {
 // awaitLonger goes on waiting for the ack of a datagram if that may be in a queue, and reports whether it does.
 func (ls *links) awaitLonger(now member.Time, l *link, which wire.Lane, p *piece) bool {
 	due := p.LastSent().Add(ls.patience(l, which, p))
-	if timeout := ls.timeoutOf(l, which); now >= due && ls.cfg.Congestion.Premature(now, p.LastSent(), timeout) {
+	if timeout := ls.timeoutOf(l, which); now >= due && ls.cfg.Congestion.Losses.Premature(now, p.LastSent(), timeout) {
 		due = now.Add(timeout)
 		if ls.cfg.Unanswered != nil && now.Sub(p.FirstSent()) >= (1<<delegateTries-1)*timeout { // as if it had been sent again
 			ls.cfg.Unanswered(now, l.peer.ID)
@@ -193,7 +193,7 @@ func (ls *links) isLostBesideChunks(l *link, which wire.Lane, p *piece) bool {
 		return false
 	}
 	if ls.cfg.Batched { // anti-entropy would wait behind them
-		return ls.cfg.Congestion.BehindLargeMessages(ls.now)
+		return ls.cfg.Congestion.Streams.BehindLargeMessages(ls.now)
 	}
 	return l.lanes[wire.LaneBulk].chunks() > 0
 }

@@ -50,7 +50,7 @@ func (tr *tree) spread(now member.Time, p push, span wire.Span, from *link) {
 func (tr *tree) sendTo(now member.Time, p push, t topology.Target[*link], from *link) {
 	has := func(l *link) bool { return l == from || l.peer.ID == p.broadcast.origin.id }
 	busy := func(l *link) bool {
-		return l.busy(now, p.chunk) || tr.cfg.Congestion.Pace(now, l.peer.ID) == congestion.Slow
+		return l.busy(now, p.chunk) || tr.cfg.Congestion.Peers.Pace(now, l.peer.ID) == congestion.Slow
 	}
 	to := t.To
 	if t.Delegate && (has(to) || busy(to)) {

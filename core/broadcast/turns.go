@@ -51,7 +51,7 @@ const (
 
 // inTurns reports whether the links take turns.
 func (s *common) inTurns(now member.Time) bool {
-	return !s.cfg.Batched && s.cfg.Congestion.Window(now, smallWindow) < s.cfg.PayloadMax
+	return !s.cfg.Batched && s.cfg.Congestion.Throttle.Window(now, smallWindow) < s.cfg.PayloadMax
 }
 
 // onAck asks for a flush if an ack may have ended a turn.
@@ -65,7 +65,7 @@ func (ts *turns) onAck() {
 func (ts *turns) tick(now member.Time) {
 	wasSending := len(ts.sending) > 0
 	ts.sending = slices.DeleteFunc(ts.sending, turn.over)
-	if len(ts.links.line) > 0 && !ts.cfg.Congestion.Draining(now) {
+	if len(ts.links.line) > 0 && !ts.cfg.Congestion.Throttle.Draining(now) {
 		ts.give(now)
 	}
 	switch sending := len(ts.sending) > 0; {
@@ -81,7 +81,7 @@ func (ts *turns) tick(now member.Time) {
 		ts.rest.Stop()
 	}
 	if ts.receipts.own.count+len(ts.receipts.spreading) > 0 && ts.Outruns(now) {
-		ts.cfg.Congestion.OnHeldBack(now)
+		ts.cfg.Congestion.Throttle.OnHeldBack(now)
 	}
 }
 
@@ -124,7 +124,7 @@ func (ts *turns) origins(now member.Time) int {
 // pool returns how many bytes all links together may have under way.
 func (ts *turns) pool(now member.Time, origins int) int {
 	peers := topology.OriginFanout(ts.others())
-	return peers * ts.cfg.Congestion.Window(now, smallWindow) * smallestWindows / min(origins, originsMax)
+	return peers * ts.cfg.Congestion.Throttle.Window(now, smallWindow) * smallestWindows / min(origins, originsMax)
 }
 
 // sendable returns how many queued pieces of the small lane the congestion window allows now. It puts a link in line that
@@ -155,7 +155,7 @@ const silentTimeouts = 4
 // losesTurns reports whether the turns of a link would hold up the others.
 func (ls *links) losesTurns(now member.Time, l *link) bool {
 	control := ls.cfg.Congestion
-	return control.Pace(now, l.peer.ID) >= congestion.Lagging || control.Timeouts(l.peer.ID) >= silentTimeouts
+	return control.Peers.Pace(now, l.peer.ID) >= congestion.Lagging || control.Peers.Timeouts(l.peer.ID) >= silentTimeouts
 }
 
 // passesOn reports whether a piece carries the broadcast of another member. The window of its origin has allowed it, and

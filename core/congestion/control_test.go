@@ -5,25 +5,46 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion/internal/estimate"
+	"github.com/hearsay-gossip/hearsay/core/congestion/internal/policy"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
 const ms = time.Millisecond
 
-// rig is a control that has measured four peers on a LAN.
+// rig is a controller that has measured four peers on a LAN, with all its handles.
 type rig struct {
-	*Control
+	*controller
+	Sampler
+	Traffic
+	Streams
+	Detours
+	Host
+	Gauge
+	Delays
+	Peers
+	Budget
+	Losses
+	Throttle
+	Drains
+	Scouts
 	now member.Time
 }
 
 func peer(n byte) member.NodeID { return member.NodeID{n} }
 
 func newRig() *rig {
-	r := &rig{now: member.Time(time.Hour)}
-	r.Control = New(r.now, Config{Period: time.Second, Timeout: 200 * ms})
+	now := member.Time(time.Hour)
+	c := New(now, Config{Period: time.Second, Timeout: 200 * ms})
+	r := &rig{
+		c.Gauge.controller, c.Sampler, c.Traffic, c.Streams, c.Detours, c.Host, c.Gauge, c.Delays, c.Peers,
+		c.Budget, c.Losses, c.Throttle, c.Drains, c.Scouts, now,
+	}
 	r.probe(8*time.Second, ms)
 	return r
 }
+
+func (r *rig) Deadline() member.Time { return min(r.Scouts.Deadline(), r.Drains.Deadline()) }
 
 // answer lets time pass until an answer comes.
 func (r *rig) answer(n byte, took time.Duration) {
@@ -89,11 +110,11 @@ func TestBroadcastsThatHaveArrivedPayForOneQuestion(t *testing.T) {
 	r := newRig()
 	r.probe(3*time.Second, 500*ms)
 	r.onDeficit(r.now, 500*ms)
-	r.Carried(questionBytes / 2)
+	r.Carried(policy.QuestionBytes / 2)
 	if got := r.drain(Question); got != 0 {
 		t.Errorf("half of the price pays for %d", got)
 	}
-	r.Carried(10 * questionBytes)
+	r.Carried(10 * policy.QuestionBytes)
 	if got := r.drain(Question); got != 1 {
 		t.Errorf("ten times the price pays for %d", got)
 	}
@@ -197,7 +218,7 @@ func TestAPauseCountsAsOverloadUntilAPromptAnswer(t *testing.T) {
 		t.Errorf("%+v, and a timeout of %v", r.Status(r.now), timeout)
 	}
 	r.answer(2, ms)
-	if s := r.Status(r.now); r.State(r.now) >= Delayed || s.Budget != int(prices[Retry].leave)+share {
+	if s := r.Status(r.now); r.State(r.now) >= Delayed || s.Budget != int(prices[Retry].Leave)+share {
 		t.Errorf("after a prompt answer: %+v", s)
 	}
 }
@@ -231,11 +252,11 @@ func TestDearWorkStopsFirstAndPromptAnswersPay(t *testing.T) {
 
 func TestOnlyRepairsAndProbesGoOnWhileNobodyAnswers(t *testing.T) {
 	r := newRig()
-	for range unprovenMax {
+	for range policy.UnprovenMax {
 		r.Spend(r.now, Retry)
 	}
 	r.now = r.now.Add(2 * time.Second)
-	if retries := r.drain(Retry); retries != thriftReserve-1 || !r.Spend(r.now, Repair) || r.Spend(r.now, Handshake) || r.Spend(r.now, Question) {
+	if retries := r.drain(Retry); retries != policy.ThriftReserve-1 || !r.Spend(r.now, Repair) || r.Spend(r.now, Handshake) || r.Spend(r.now, Question) {
 		t.Errorf("%d retries, and then %+v", retries, r.Status(r.now))
 	}
 	if !r.Spend(r.now, Repair) || !r.Spend(r.now, Dial) {
@@ -256,7 +277,7 @@ func TestASilentPeerGetsFewResends(t *testing.T) {
 			}
 		}
 	}
-	if want := freeRounds * 100; resends < want || resends > want+10 || r.Timeouts(peer(1)) == 0 {
+	if want := estimate.FreeRounds * 100; resends < want || resends > want+10 || r.Timeouts(peer(1)) == 0 {
 		t.Errorf("%d resends in a second", resends)
 	}
 	r.answer(1, ms)
@@ -305,7 +326,7 @@ func TestWhileNobodyAnswersOnlyAFewDatagramsAreSentAgain(t *testing.T) {
 		}
 		return count
 	}
-	if got := []int{resent(10 * ms), resent(20 * ms), resent(30 * ms), resent(40 * ms), resent(10*ms + slack)}; !slices.Equal(got, []int{2, 1, 0, 1, 10}) {
+	if got := []int{resent(10 * ms), resent(20 * ms), resent(30 * ms), resent(40 * ms), resent(10*ms + estimate.Slack)}; !slices.Equal(got, []int{2, 1, 0, 1, 10}) {
 		t.Errorf("resends: %v", got)
 	}
 	r.answer(1, ms)
@@ -328,10 +349,10 @@ func TestAQueueOnOnePathLengthensTheTimeoutsOfAll(t *testing.T) {
 
 func TestARouteThatHasBecomeALittleLongerIsLearned(t *testing.T) {
 	r := newRig()
-	for began := r.now; r.now.Sub(began) < r.periods(3*recentPeriods); {
+	for began := r.now; r.now.Sub(began) < 45*time.Second; {
 		r.answer(1, 90*ms)
 	}
-	if r.judge(r.now, r.paths.Find(peer(1)), 130*ms) {
+	if r.paths.Find(peer(1)).IsLate(130 * ms) {
 		t.Error("an answer after 130 ms is late where none takes less than 90 ms")
 	}
 }
@@ -367,11 +388,11 @@ func TestABacklogLastsWhileStreamsStaySilentAndEndsAfterAPromptAnswer(t *testing
 	if silent(60); r.State(r.now) < Delayed || r.SpendCopy(r.now, 4000) {
 		t.Error("the backlog has ended although no stream answers")
 	}
-	if silent(silentPeriods); r.State(r.now) >= Delayed {
+	if silent(120); r.State(r.now) >= Delayed {
 		t.Error("streams that may be broken count as backlogged for ever")
 	}
 	r.OnStreamDelay(r.now, peer(2), 20*time.Second)
-	if r.OnStreamDelay(r.now, peer(3), ms); r.State(r.now.Add(r.periods(unansweredPeriods))) >= Delayed {
+	if r.OnStreamDelay(r.now, peer(3), ms); r.State(r.now.Add(r.periods(estimate.UnansweredPeriods))) >= Delayed {
 		t.Error("the backlog outlasts a prompt answer")
 	}
 }
@@ -409,7 +430,7 @@ func TestNoConnectionIsOpenedWhenAnswersStopAndDatagramsStillCome(t *testing.T) 
 				r.Resend(r.now, peer(n+1), 10*ms)
 			}
 		}
-		r.now = r.now.Add(slack)
+		r.now = r.now.Add(estimate.Slack)
 		if c.comes {
 			r.OnDatagram(r.now)
 		}

@@ -1,37 +1,82 @@
-// Package congestion decides how much a node may send when its peers answer late.
+// Package congestion decides how much a node may send when its peers respond late.
 //
-// Resends, pulls, extra pings and new connections make a node fast when a packet is lost. When the packets
-// only wait in a queue, the same work makes the queue longer, and can keep it full after its cause is gone.
-// So all parts of a node tell one [Control] what they have measured, and ask it before they add work.
+// Retransmissions, pulls, extra pings and new connections make a node fast when a packet is lost. When the packets
+// only wait in a queue, the same work makes the queue longer, and can keep it full after its cause is gone. All parts
+// of a node therefore report their measurements to one [Control], and ask it before they add work.
+// docs/internals/design/congestion.md explains the design and its terms.
 //
-// A delay alone stops only optional work. Messages slow down on a deficit: less comes out of the network than goes in.
-// A queue before the CPU of this node needs no such proof, and takes seven eighths of their window or more.
-// The [State] is the last row whose condition has begun and not ended:
+// # Invariants
+//
+//   - All extra work shares one budget. The first ping of a probe, acks, refutations and rumors have a fixed pace of
+//     their own, and never wait for it. Neither do the first copies of chunks, which go by TCP.
+//   - Network delay alone stops only optional work, unless it is a surge. Messages are throttled after a deficit,
+//     which means that the network delivers less than the node sends. A queue for the node's own CPU needs no such proof.
+//   - One slow peer among several is never taken for a queue.
+//   - Each timer belongs to one estimator or policy, and only the methods in its owner's file set it.
+//
+// # States
+//
+// One function in state.go derives the [State]. It is the last row whose condition has begun and not ended:
 //
 //	state       begins when                                 ends when
 //	Open        the node starts
 //	Recovery    Delayed ends, or a pause                    30 periods have passed, or 3 after a pause
-//	Delayed     all answers were late for a period          one is prompt, or the delay is adopted
-//	Congested   a deficit has cut the window to a 16th      it has grown again: answers are prompt, or a drain acquits
+//	Delayed     all responses were late for a period        one is prompt, or the delay is adopted
+//	Congested   a deficit has cut the window to a 16th      it has grown again: responses are prompt, or a drain acquits
 //	            frames wait on all streams                  they no longer do
 //	Overloaded  Delayed, with evidence of a deficit         that is 3 periods and a round trip old
-//	Starved     the node was paused, or lacks CPU time      an answer is prompt
+//	Starved     the node was paused, or lacks CPU time      a response is prompt
 //
 // A scout that finds the queue gone ends Recovery and Delayed at once, unless there was a deficit.
 //
-// The files, in reading order:
+// # Files
 //
-//   - state.go, room.go, window.go and budget.go: what callers ask for.
-//   - path.go and queue.go: the round trips to each peer, and whether all are late.
-//   - rate.go, load.go, deficit.go and surge.go: the evidence, and the verdict that lets delay steer the window.
-//   - drain.go: the test that ends a wrong verdict.
-//   - burst.go, wait.go and backlog.go: three queues that make no datagram late, or not yet. They are a short
-//     one before the link, the one before this node's CPU, and the buffers of streams.
-//   - frames.go: whether a slow frame fills the link of this node, or that of its peer.
-//   - pause.go and silence.go: this node was not running, or nothing is answered, and a scout has to find out why.
-//   - slow.go: the [Pace] of a peer that keeps this node waiting while the others do not.
-//   - roundtrip.go and backoff.go: two formulas, which other packages use too.
+// The estimators in internal/estimate measure. Each has its own thresholds, and knows no other estimator:
 //
-// The first ping of a probe, acks, refutations and rumors have a fixed pace of their own, and never wait for this package. Nor
-// do the first copies of chunks, which go by TCP. docs/internals/design/congestion.md has the reasons.
+//	paths.go       each peer's normal round trip; late or prompt; how long a delay lasts before it is adopted
+//	queue.go       a standing queue: two peers are late, and none is prompt
+//	shortqueue.go  a queue that is too short to make responses late, as opposed to jitter
+//	surge.go       a delay that has grown by a probe period; it counts only once
+//	rate.go        samples of the delivery rate
+//	deficit.go     how much loss or growth in those samples is a deficit; one sample never is
+//	load.go        whether this node sends enough to cause a queue
+//	backlog.go     a queue in TCP buffers; silence alone never begins it
+//	frames.go      whether a slow frame is due to this node's link
+//	cpu.go         how long inputs wait for this node's CPU
+//	pause.go       the time after this node was not running
+//	stalls.go      a peer that keeps this node waiting while the others do not
+//	silence.go     the timeouts since the last response, from one peer or from all
+//	arrivals.go    when the last response, datagram and message came
+//	common.go      shared thresholds; roundtrip.go and backoff.go have two formulas
+//
+// The policies in internal/policy hold the decisions that last over time:
+//
+//	verdict.go    for how long delay steers the window; only a deficit begins that
+//	window.go     how fast and how far the congestion window shrinks and grows
+//	drain.go      the timing of a drain, which all nodes must share, and which drains prove nothing
+//	tokens.go     the budget's two buckets; their fixed income needs no responses
+//	questions.go  the questions that a writer may ask without tokens
+//	scouting.go   the pause between scouts
+//
+// This package has the rules that connect the two, and no timers:
+//
+//	control.go    the list of estimators, policies and handles
+//	signs.go      conditions that combine several estimates
+//	reactions.go  what follows from a queue, a surge, a deficit, a drain or a prompt response
+//
+// Callers use handles. The file of each handle has the rules of its topic:
+//
+//	sampler.go   Sampler   which round trips count, and which estimators get them
+//	traffic.go   Traffic   which pieces and acks count towards a deficit; notices from peers
+//	streams.go   Streams   whether TCP connections are late, starved or broken
+//	detours.go   Detours   datagrams that go by TCP
+//	host.go      Host      pauses and CPU waits
+//	state.go     Gauge     the state, and the status that a node reports
+//	delays.go    Delays    the delays that all peers share
+//	peers.go     Peers     one peer's timeout and pace
+//	budget.go    Budget    the price of each kind of work, which bucket pays, and what earns tokens
+//	losses.go    Losses    whether an overdue datagram is retransmitted
+//	throttle.go  Throttle  how much a sender may have in flight; room.go has the result for Broadcast
+//	drains.go    Drains    whether this node takes part in a drain
+//	scouts.go    Scouts    when a silent peer gets a scout, and what the response proves
 package congestion

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/congestion/internal/policy"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -85,7 +86,7 @@ func TestChunksThatWaitForAHandshakeAreNoDeficit(t *testing.T) {
 		r.probe(3*time.Second, 300*ms)
 		var sent [8]member.Time
 		for i := range sent {
-			sent[i] = r.now.Add(time.Duration(i) * sampleMin)
+			sent[i] = r.now.Add(time.Duration(i) * 100 * ms)
 			for to := range byte(30) {
 				r.OnSent(sent[i], peer(to+1), wire.LaneBulk, 256)
 			}
@@ -107,7 +108,7 @@ func TestRulesOfTheBudget(t *testing.T) {
 		"savings return after a pause": func(r *rig) bool {
 			r.OnPause(r.now)
 			r.pass(2 * time.Second)
-			return r.Status(r.now).Budget == reserve
+			return r.Status(r.now).Budget == policy.Reserve
 		},
 		"meanwhile they pay for a handshake, once a peer answers": func(r *rig) bool {
 			r.OnPause(r.now)
@@ -213,7 +214,7 @@ func TestRulesOfTheEvidence(t *testing.T) {
 				r.pass(trip)
 				r.OnAcked(r.now, peer(1), Delivery{Lane: wire.LaneSmall, Pieces: 1, Sent: sent, Exact: true})
 			}
-			return r.deficit.datagrams.growth == r.cfg.Period && !r.Notifies(r.now)
+			return r.datagrams.ShowsGrowth() && !r.Notifies(r.now)
 		},
 		"two steps of a route do not": func(r *rig) bool {
 			r.delay()
@@ -231,13 +232,6 @@ func TestRulesOfTheEvidence(t *testing.T) {
 			r.OnDetour(r.now.Add(240*ms), peer(1))
 			r.stretch(wire.LaneSmall, 40)(300*ms, 400*ms)
 			return !r.Notifies(r.now)
-		},
-		"acks that are spread over twice the time deliver half": func(r *rig) bool {
-			r.stretch(wire.LaneSmall, 10)(300 * ms)
-			rate, sent := &r.deficit.datagrams.rate, r.now.Add(-300*ms)
-			rate.onAcked(r.now, Delivery{Pieces: 49})
-			s, _ := rate.onAcked(r.now.Add(200*ms), Delivery{Pieces: 1, Sent: sent.Add(100 * ms), Exact: true})
-			return s.sent == 50 && s.delivered == 25
 		},
 		"acks between two samples do not part their leaps": func(r *rig) bool {
 			r.delay()
@@ -296,7 +290,7 @@ func TestRulesOfTheDrain(t *testing.T) {
 	acquits := func(r *rig) bool {
 		r.pass(1100 * ms)
 		r.answered(1, 300*ms)
-		return !r.deficit.verdict.Running(r.now)
+		return !r.verdict.Holds(r.now)
 	}
 	rules{
 		"a delay that stays ends the verdict": func(r *rig) bool {
@@ -339,7 +333,7 @@ func TestRulesOfTheDrain(t *testing.T) {
 			r.beginDrain()
 			r.OnLeave(r.now)
 			ended := !r.Draining(r.now)
-			r.pass(drainEvery)
+			r.pass(policy.DrainEvery)
 			r.ProbeRTT(r.now)
 			return ended && !r.Draining(r.now)
 		},
@@ -378,7 +372,7 @@ func TestRulesOfScouts(t *testing.T) {
 				r.NextScout(r.now)
 				r.answered(1, 600*ms)
 			}
-			return r.scouts.count == 2
+			return r.Status(r.now).Spent == 2*uint64(prices[Dial].Cost)
 		},
 		"a slow one counts if no datagram has come meanwhile": func(r *rig) bool {
 			r.delay()
@@ -390,7 +384,7 @@ func TestRulesOfScouts(t *testing.T) {
 				r.delay()
 				r.SpendScout(r.now)
 			}
-			r.pass(r.periods(scoutPeriods))
+			r.pass(r.periods(policy.ScoutPeriods))
 			return wait(r) < time.Second
 		},
 	}.check(t)

@@ -7,7 +7,8 @@ import (
 )
 
 // State is how far a node holds back. Each state also has the restrictions of those before it, so callers compare states.
-// The exception is a verdict without a quorum, which only [Control.IsOverloaded] forbids. The package comment has the transitions.
+// The exception is declaring a member dead without a quorum, which only [Gauge.IsOverloaded] forbids.
+// The package comment has the transitions.
 type State uint8
 
 // The states.
@@ -23,43 +24,80 @@ const (
 	Congested
 	// Overloaded lets no suspicion run out, since the link may lose the refutation.
 	Overloaded
-	// Starved lets no timeout accuse a member, since answers may be waiting for this node itself.
+	// Starved lets no timeout accuse a member, since responses may be waiting for this node itself.
 	Starved
 )
 
-// recoveryPeriods is how long Recovery lasts.
-const recoveryPeriods = 30
-
-// State returns the present state.
-func (c *Control) State(now member.Time) State {
+// state derives the state. No other function does, and the result is never stored.
+func (c *controller) state(now member.Time) State {
 	switch {
-	case c.pause.unanswered(now), c.starved(now):
+	case c.pause.Unanswered(now), c.lacksCPU(now):
 		return Starved
-	case c.IsOverloaded(now):
+	case c.overloaded(now):
 		return Overloaded
-	case c.backlogged(now), c.halvings(now) >= congestedHalvings:
+	case c.backlog.Stands(now), c.window.Congested(now):
 		return Congested
-	case c.queue.delayed.Running(now):
+	case c.queue.Delayed(now):
 		return Delayed
-	case c.queue.recovery.Running(now), c.pause.lasts(now):
+	case c.queue.WasDelayed(now), c.pause.Recent(now):
 		return Recovery
 	}
 	return Open
 }
 
-// IsOverloaded reports whether the condition of [Overloaded] holds, which [Starved] would hide.
-func (c *Control) IsOverloaded(now member.Time) bool {
-	return c.queue.delayed.Running(now) && c.deficit.fresh.Running(now)
+func (c *controller) overloaded(now member.Time) bool {
+	return c.queue.Delayed(now) && c.verdict.HasFreshEvidence(now)
 }
+
+// Gauge tells the rest of the node how far it must hold back. Its methods change nothing.
+type Gauge struct{ *controller }
+
+// State returns the present state.
+func (c Gauge) State(now member.Time) State { return c.state(now) }
+
+// IsOverloaded reports whether the condition of [Overloaded] holds, which [Starved] would hide.
+func (c Gauge) IsOverloaded(now member.Time) bool { return c.overloaded(now) }
 
 // Rest returns the least pause between two comparisons of one kind. While a queue stands, most differences are writes
 // that wait in it. So a comparison begins only when the last one has had twice the time for its two round trips.
-func (c *Control) Rest(now member.Time) time.Duration {
-	if c.State(now) < Delayed {
+func (c Gauge) Rest(now member.Time) time.Duration {
+	if c.state(now) < Delayed {
 		return 0
 	}
-	if c.backlogged(now) {
-		return 4 * c.backlog.delay
+	if c.backlog.Stands(now) {
+		return 4 * c.backlog.Delay()
 	}
-	return 4 * max(c.queue.least, c.cfg.Period)
+	return 4 * max(c.queue.Least(), c.cfg.Period)
+}
+
+// Status says how a node stands.
+type Status struct {
+	// Since is when the node fell back to plain gossip; member.Never unless there is evidence of a deficit, or it was just paused.
+	Since member.Time
+	// Delay is the shortest round trip since then.
+	Delay time.Duration
+	// Budget is how many packets of extra work the node may send now.
+	Budget int
+	// Spent and Refused count the packets of extra work that were sent, and those that were not.
+	Spent, Refused uint64
+	// Fallbacks counts how often the node has fallen back.
+	Fallbacks uint64
+}
+
+// Status returns how this node stands.
+func (c Gauge) Status(now member.Time) Status {
+	saved, thrift := c.tokens.Balance(now)
+	s := Status{Since: member.Never, Budget: saved, Fallbacks: c.verdict.Fallbacks()}
+	s.Spent, s.Refused = c.tokens.Totals()
+	if c.state(now) >= Congested {
+		s.Budget = thrift
+	}
+	fellBack := c.queue.Delayed(now) && c.verdict.Holds(now)
+	surged := c.surge.Recent(now) && c.arrivals.LastTrip() >= c.cfg.Period
+	if fellBack || surged || c.pause.Unanswered(now) {
+		s.Since, s.Delay = c.queue.Since(), c.queue.Least()
+	} else if c.backlog.Stands(now) {
+		s.Since, s.Delay = c.backlog.Since(), c.backlog.Delay()
+	}
+	return s
 }

@@ -14,7 +14,6 @@ import (
 	"iter"
 	"net/netip"
 
-	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -26,7 +25,7 @@ type Config struct {
 	Disk       bool // this node has one
 	Members    Members
 	Writes     Writes
-	Congestion *congestion.Control
+	Congestion Congestion
 	Out        *effect.Out
 	// Unanswered is told of a member that has not answered several requests, since datagrams may not reach it.
 	Unanswered func(now member.Time, id member.NodeID)

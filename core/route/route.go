@@ -29,7 +29,7 @@ type Members interface {
 // Config holds what a Router needs. All fields are required.
 type Config struct {
 	Members    Members
-	Congestion *congestion.Control
+	Congestion Congestion
 	Out        *effect.Out
 	Rand       *rand.Rand
 	Period     time.Duration // of probes

@@ -38,7 +38,7 @@ func (e *end) Ping(id member.NodeID, lane effect.Lane) wire.Seq {
 
 func newEnd(random *rand.Rand) *end {
 	e := &end{}
-	e.Router = New(Config{Members: e, Congestion: congestion.New(0, congestion.Config{Period: time.Second, Timeout: time.Second / 5}), Out: &e.out, Rand: random, Period: time.Second, PayloadMax: wire.PayloadMax})
+	e.Router = New(Config{Members: e, Congestion: newCongestion(0, congestion.Config{Period: time.Second, Timeout: time.Second / 5}), Out: &e.out, Rand: random, Period: time.Second, PayloadMax: wire.PayloadMax})
 	return e
 }
 
@@ -128,4 +128,15 @@ func TestAFrameAboveTheLimitIsNotCollected(t *testing.T) {
 	if len(a.frame) > wire.FrameMax+1000 {
 		t.Errorf("%d bytes are kept", len(a.frame))
 	}
+}
+
+func newCongestion(now member.Time, cfg congestion.Config) Congestion {
+	c := congestion.New(now, cfg)
+	return &struct {
+		congestion.Sampler
+		congestion.Streams
+		congestion.Detours
+		congestion.Gauge
+		congestion.Budget
+	}{c.Sampler, c.Streams, c.Detours, c.Gauge, c.Budget}
 }

@@ -80,7 +80,7 @@ func newRig(t testing.TB, people int, adjust ...func(*Config)) *rig {
 	for _, f := range adjust {
 		f(&cfg)
 	}
-	cfg.Congestion = congestion.New(r.now, congestion.Config{Period: cfg.Timing.ProbePeriod, Timeout: cfg.Timing.ProbeTimeout})
+	cfg.Congestion = newCongestion(r.now, congestion.Config{Period: cfg.Timing.ProbePeriod, Timeout: cfg.Timing.ProbeTimeout})
 	r.Machine = New(r.now, cfg)
 	for i := range people {
 		r.hear(newPerson(i+1).record(member.Alive, 1, 0))
@@ -332,4 +332,18 @@ func checkNames(t interface {
 			t.Fatalf("%s: %v is rival %v, holder %v", e.Name(), e.claim(), e.rival, holder)
 		}
 	}
+}
+
+func newCongestion(now member.Time, cfg congestion.Config) Congestion {
+	c := congestion.New(now, cfg)
+	return &struct {
+		congestion.Sampler
+		congestion.Streams
+		congestion.Detours
+		congestion.Gauge
+		congestion.Delays
+		congestion.Peers
+		congestion.Budget
+		congestion.Scouts
+	}{c.Sampler, c.Streams, c.Detours, c.Gauge, c.Delays, c.Peers, c.Budget, c.Scouts}
 }

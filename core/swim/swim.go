@@ -39,7 +39,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -77,7 +76,7 @@ type Config struct {
 	Keys       effect.Keys
 	Rand       *rand.Rand
 	// Congestion knows the round trips, and whether this node is overloaded.
-	Congestion *congestion.Control
+	Congestion Congestion
 	// Lane, if set, returns the lane on which small payloads reach a member.
 	Lane func(member.NodeID) effect.Lane
 	// Scouted, if set, is called when the answer to a scout shows that datagrams are in no queue; see [Machine.Scout].

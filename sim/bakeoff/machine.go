@@ -143,7 +143,7 @@ func (m *machine) probe(to int32) {
 
 func (m *machine) probed(to int32, elapsed time.Duration) {
 	id, now := m.host.w.views.ids[to], m.host.w.now
-	m.control.Measure(now, id, now.Add(-elapsed))
+	m.control.Sampler.Measure(now, id, now.Add(-elapsed))
 	m.OnProbe(id)
 }
 

@@ -53,7 +53,7 @@ type Config struct {
 	Metadata *metadata.Store
 	Rumors   *rumor.Queue
 	Ledger   *freshness.Ledger
-	Control  *congestion.Control
+	Control  congestion.Gauge
 	Incoming *flow.Receiver // the transfers of members to this node; the exchanger drives it
 	Out      *effect.Out
 	Interval time.Duration // the least time between two exchanges that this node begins
@@ -67,7 +67,7 @@ type Exchanger struct {
 	metadata *metadata.Store
 	rumors   *rumor.Queue
 	ledger   *freshness.Ledger
-	control  *congestion.Control
+	control  congestion.Gauge
 	incoming *flow.Receiver
 	out      *effect.Out
 	interval time.Duration

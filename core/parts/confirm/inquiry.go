@@ -24,7 +24,7 @@ type inquiry struct {
 	swim       *swim.Machine
 	facts      *facts.Store
 	broadcasts *broadcast.Machine
-	control    *congestion.Control
+	control    Congestion
 	coverage   *coverage
 	out        *effect.Out // of swim
 

@@ -38,7 +38,7 @@ type Wait struct {
 type confirmations struct {
 	swim       *swim.Machine
 	broadcasts *broadcast.Machine
-	control    *congestion.Control
+	control    Congestion
 	coverage   *coverage
 	inquiry    *inquiry
 

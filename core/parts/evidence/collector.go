@@ -44,7 +44,7 @@ type Config struct {
 	Metadata *metadata.Store
 	Facts    *facts.Store
 	Routes   *route.Router
-	Control  *congestion.Control
+	Control  Congestion
 	Search   *catchup.Search
 	Incoming *flow.Receiver // the transfers of members to this node
 	Out      *effect.Out
@@ -59,7 +59,7 @@ type Collector struct {
 	metadata *metadata.Store
 	facts    *facts.Store
 	routes   *route.Router
-	control  *congestion.Control
+	control  Congestion
 	search   *catchup.Search
 	incoming *flow.Receiver
 	out      *effect.Out

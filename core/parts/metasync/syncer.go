@@ -28,7 +28,7 @@ type Config struct {
 	Swim       *swim.Machine
 	Metadata   *metadata.Store
 	Ledger     *freshness.Ledger
-	Control    *congestion.Control
+	Control    Congestion
 	Out        *effect.Out
 	PayloadMax int
 	Period     time.Duration // of probes
@@ -40,7 +40,7 @@ type Syncer struct {
 	swim       *swim.Machine
 	metadata   *metadata.Store
 	ledger     *freshness.Ledger
-	control    *congestion.Control
+	control    Congestion
 	out        *effect.Out
 	payloadMax int
 	period     time.Duration

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
-	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
@@ -37,6 +36,7 @@ type Config struct {
 	Swim     *swim.Machine
 	Facts    *facts.Store
 	Metadata *metadata.Store
+	Control  Congestion
 	// Broadcast has what all broadcast machines of this node have in common. [New] sets the rest.
 	Broadcast broadcast.Config
 }
@@ -47,7 +47,7 @@ type Broadcaster struct {
 	swim       *swim.Machine
 	facts      *facts.Store
 	metadata   *metadata.Store
-	control    *congestion.Control
+	control    Congestion
 	broadcasts *broadcast.Machine
 	out        effect.Out   // the packets and events of the broadcast machine
 	epoch      member.Epoch // of this node
@@ -75,7 +75,7 @@ const (
 // shorter time, and sends no digests of what was heard: comparing roots serves the same purpose.
 func New(now member.Time, cfg Config) *Broadcaster {
 	b := cfg.Broadcast
-	w := &Broadcaster{node: cfg.Node, swim: cfg.Swim, facts: cfg.Facts, metadata: cfg.Metadata, control: b.Congestion}
+	w := &Broadcaster{node: cfg.Node, swim: cfg.Swim, facts: cfg.Facts, metadata: cfg.Metadata, control: cfg.Control}
 	b.Out, b.Take, b.Laggards = &w.out, w.take, w.node.Laggards
 	b.Timing.Window, b.Timing.HeardDelay = sender.Retention, -1
 	b.Limits = broadcast.Limits{MessageSize: sender.BroadcastMax, WindowBytes: sender.WindowMax, InFlightBytes: sender.WindowMax}
