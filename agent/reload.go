@@ -165,13 +165,27 @@ func (a *Agent) joinFresh(seeds []string, list *[]string) {
 			a.cfg.Logger.Info("new seeds joined", "contacts", contacts)
 			return
 		}
-		failure = new("the seeds that a reload has added do not respond: " + err.Error())
-		a.reloadFaults.seeds.Store(failure)
-		if pause == firstPause {
-			a.cfg.Logger.Warn("new seeds do not answer", "seeds", seeds, "err", err)
+		if isOnlySelf(err) {
+			// A seed host gets the same list as the other hosts. Keep trying, because a name may gain more addresses.
+			a.reloadFaults.seeds.CompareAndSwap(failure, nil)
+		} else {
+			if failure == nil {
+				a.cfg.Logger.Warn("new seeds do not answer", "seeds", seeds, "err", err)
+			}
+			failure = new("the seeds that were added by a reload do not respond: " + err.Error())
+			a.reloadFaults.seeds.Store(failure)
 		}
 		if !sleep.For(a.ctx, pause) {
 			return
 		}
 	}
+}
+
+// isOnlySelf reports whether a join has failed only because all its addresses belong to this node.
+func isOnlySelf(err error) bool {
+	var joined interface{ Unwrap() []error }
+	if !errors.As(err, &joined) {
+		return errors.Is(err, hearsay.ErrSelf)
+	}
+	return !slices.ContainsFunc(joined.Unwrap(), func(reason error) bool { return !errors.Is(reason, hearsay.ErrSelf) })
 }

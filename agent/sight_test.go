@@ -91,3 +91,15 @@ func TestAMemberWithAnotherDatacenterNameIsObservedWhileItRuns(t *testing.T) {
 	stop(t, b)
 	awaitSight(t, a, func(s *problem.Sight) bool { return len(s.Federation.Misnamed) == 0 })
 }
+
+func TestASeedThatIsTheAgentItselfIsNoFault(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	a := start(t, config("a", secret(t)))
+	if _, err := a.node.Join(t.Context(), gossipOf(a)); !isOnlySelf(err) {
+		t.Errorf("the agent's own address counts as a fault: %v", err)
+	}
+	if _, err := a.node.Join(t.Context(), gossipOf(a), ports.Addr(t)); isOnlySelf(err) {
+		t.Errorf("the agent's own address hides a seed that is down: %v", err)
+	}
+}
