@@ -180,6 +180,26 @@ func TestUsableFilesWithAProblemAreLogged(t *testing.T) {
 	}
 }
 
+func TestABundleWithAValidCAHasNoFlaw(t *testing.T) {
+	ca := certs.CA(t, "ca")
+	next := ca.Issue(t, "next", certs.Intermediate, func(c *x509.Certificate) { c.NotBefore = c.NotBefore.AddDate(1, 0, 0) })
+	unusable := textOf(t, next.CertFile) + asPEM("CERTIFICATE", ca.Cert.RawSubject) // valid DER, but not a certificate
+	for bundle, want := range map[string]bool{unusable: true, unusable + textOf(t, ca.CertFile): false} {
+		var log bytes.Buffer
+		cfg := files("", "", filepath.Join(t.TempDir(), "bundle.pem"))
+		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		must(t, os.WriteFile(cfg.CA.Path, []byte(bundle), 0o600))
+		s, err := Open(cfg)
+		must(t, err)
+		if got := s.Flaw() != ""; got != want {
+			t.Errorf("the flaw is %q; want a flaw: %v", s.Flaw(), want)
+		}
+		if !strings.Contains(log.String(), "skipped") || !strings.Contains(log.String(), "not valid before") {
+			t.Errorf("the log is %s", &log)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	ca := certs.CA(f, "ca")
 	for _, form := range forms {

@@ -259,42 +259,50 @@ func (c Config) parse(from [3][]byte) (_ *credentials, err error) {
 // warn logs what is wrong with files that can be used nevertheless. An agent with an expired
 // certificate still has to start: its gossip and its DNS do not depend on that.
 func (s *Store) warn() {
-	s.inspect(func(err error) { s.cfg.Logger.Warn("problem with a tls file", "err", err) })
+	all := slices.Concat(s.exposure(), s.invalidDates(s.cfg.Cert, s.held.chain), s.invalidDates(s.cfg.CA, s.held.cas))
+	for _, err := range s.held.skipped {
+		all = append(all, s.cfg.CA.fail(fmt.Errorf("skipped: %w", err)))
+	}
+	for _, err := range all {
+		s.cfg.Logger.Warn("problem with a tls file", "err", err)
+	}
 }
 
 var errExpired = errors.New("expired")
 
+// flaws returns the parts of [Store.Flaw]. A CA file counts only if none of its certificates is valid: a system's
+// bundle may contain certificates that Go cannot parse, and a new CA may be distributed before it becomes valid.
 func (s *Store) flaws() (all []string) {
-	s.inspect(func(err error) {
+	errs := slices.Concat(s.exposure(), s.invalidDates(s.cfg.Cert, s.held.chain))
+	if invalid := s.invalidDates(s.cfg.CA, s.held.cas); len(invalid) == len(s.held.cas) {
+		errs = append(errs, invalid...)
+	}
+	for _, err := range errs {
 		if !errors.Is(err, errExpired) {
 			all = append(all, err.Error())
 		}
-	})
+	}
 	return all
 }
 
-// inspect calls found for each fault of the files that are in use.
-func (s *Store) inspect(found func(error)) {
-	report := func(f File, format string, args ...any) {
-		found(f.fail(fmt.Errorf(format, args...)))
-	}
+// exposure returns one error if other users have access to the private key, and otherwise none.
+func (s *Store) exposure() []error {
 	if exposed := s.read[s.cfg.Key.Path].exposed; exposed != "" {
-		report(s.cfg.Key, "the private key is not secret: %s", exposed)
+		return []error{s.cfg.Key.fail(fmt.Errorf("the private key is not secret: %s", exposed))}
 	}
-	dates := func(f File, all []*x509.Certificate) {
-		for _, c := range all {
-			if s.looked.After(c.NotAfter) {
-				report(f, "the certificate of %q %w at %s", c.Subject, errExpired, c.NotAfter.Format(time.RFC3339))
-			} else if s.looked.Before(c.NotBefore) {
-				report(f, "the certificate of %q is not valid before %s", c.Subject, c.NotBefore.Format(time.RFC3339))
-			}
+	return nil
+}
+
+// invalidDates returns an error for each certificate of a file that has expired or is not valid yet.
+func (s *Store) invalidDates(f File, certificates []*x509.Certificate) (errs []error) {
+	for _, c := range certificates {
+		if s.looked.After(c.NotAfter) {
+			errs = append(errs, f.fail(fmt.Errorf("the certificate of %q %w at %s", c.Subject, errExpired, c.NotAfter.Format(time.RFC3339))))
+		} else if s.looked.Before(c.NotBefore) {
+			errs = append(errs, f.fail(fmt.Errorf("the certificate of %q is not valid before %s", c.Subject, c.NotBefore.Format(time.RFC3339))))
 		}
 	}
-	dates(s.cfg.Cert, s.held.chain)
-	dates(s.cfg.CA, s.held.cas)
-	for _, err := range s.held.skipped {
-		report(s.cfg.CA, "skipped: %w", err)
-	}
+	return errs
 }
 
 // Server returns the configuration of a server for HTTP/2 and HTTP/1.1. It follows the files. With a
