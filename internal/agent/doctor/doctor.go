@@ -81,7 +81,8 @@ func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 	if d.Keys != nil {
 		findings = append(findings, keyFindings(d.Keys())...)
 	}
-	findings = slices.Concat(findings, versionFindings(d.versions(members)), silentFindings(silent, links), problemFindings(d.Problems()))
+	reported := problemFindings(withoutRepeats(d.Problems(), findings))
+	findings = slices.Concat(findings, versionFindings(d.versions(members)), silentFindings(silent, links), reported)
 
 	notes := seedNotes
 	if len(sample) < len(members) {

@@ -306,3 +306,15 @@ func TestATrialOfADirectoryLeavesNothing(t *testing.T) {
 		t.Errorf("a file: %+v", r)
 	}
 }
+
+func TestAnAgentThatCannotStartIsNamedOnce(t *testing.T) {
+	problems := []api.AgentProblem{
+		{Node: "tried", Code: api.FindingCannotStart},
+		{Node: "tried", Code: api.ProblemMemoryLow},
+		{Node: "outside-the-sample", Code: api.FindingCannotStart},
+	}
+	got := withoutRepeats(problems, []api.Finding{{Code: api.FindingCannotStart, Members: []string{"tried"}}})
+	if !slices.Equal(got, problems[1:]) {
+		t.Errorf("the remaining problems are %+v", got)
+	}
+}

@@ -163,6 +163,14 @@ func versionFindings(names map[string][]string) []api.Finding {
 	}}
 }
 
+// withoutRepeats omits the problem cannot-start of each agent that already has that finding. Both come from the same check.
+func withoutRepeats(problems []api.AgentProblem, findings []api.Finding) []api.AgentProblem {
+	return slices.DeleteFunc(slices.Clone(problems), func(p api.AgentProblem) bool {
+		isSame := func(f api.Finding) bool { return f.Code == p.Code && slices.Contains(f.Members, p.Node) }
+		return p.Code == api.FindingCannotStart && slices.ContainsFunc(findings, isSame)
+	})
+}
+
 // problemFindings makes one finding of the problems that have the same code and cause, the critical
 // ones first. Beyond causesMax causes of one code, it names only the agents.
 func problemFindings(problems []api.AgentProblem) (findings []api.Finding) {
