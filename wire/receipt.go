@@ -18,7 +18,8 @@ const (
 	// AckCounted: the receiver has the whole broadcast. It says so only once for each broadcast, so
 	// the sum of these acks is the number of members that have it.
 	AckCounted
-	// AckDuplicate: the receiver had the message already, and counts itself in another ack.
+	// AckDuplicate: the receiver had the message already, and counts itself in another ack. For a [Direct]
+	// of several chunks, it confirms that the receiver has the whole message.
 	AckDuplicate
 	// AckRefused: the receiver will never take the message. Only a [Direct] is refused.
 	AckRefused

@@ -133,6 +133,22 @@ func TestAMessageToOneMemberMayBeAsLargeAsABroadcast(t *testing.T) {
 	}
 }
 
+func TestALargeMessageReachesAMemberThatRestartsDuringTheTransfer(t *testing.T) {
+	w := newWorld(t, 2, 1)
+	payload := strings.Repeat("abcdefg", 100_000)
+	seq := w.send(0, 1, payload)
+	w.runFor(2 * time.Millisecond) // the first chunks are acknowledged
+	w.nodes[1].boot(2)
+	w.runFor(time.Second)
+	if got := w.nodes[1].got(); !slices.Equal(got, []string{payload}) {
+		t.Errorf("%d messages came", len(got))
+	}
+	if reason, ended := w.nodes[0].outcomes()[seq]; !ended || reason != "" {
+		t.Errorf("ended is %t, with reason %q", ended, reason)
+	}
+	checkEmpty(t, w.nodes[0])
+}
+
 func TestASenderLearnsWhyAMessageCannotArrive(t *testing.T) {
 	w := newWorld(t, 4, 1)
 	n := w.nodes[0]

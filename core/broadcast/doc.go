@@ -46,7 +46,7 @@
 //	pacing      The windows and estimators for large messages, and the send buffer.
 //	            No estimator reads the state of another.
 //	direct      The sender and the receiver of direct messages.
-//	            A message is delivered at most once, and a silent member blocks only its own messages.
+//	            A message is delivered at most once, and Send succeeds only after the delivery.
 //	query       The queries that still accept answers.
 //	            An answer is accepted at most once, and only before its query ends.
 //	rollback    The evidence that this node reuses sequence numbers.

@@ -4,12 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/sim/check"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // directs makes nodes call Send, and checks what Send promises:
@@ -31,12 +29,10 @@ type directCall struct {
 	from, to int // slots
 	size     int
 	seq      uint64 // the sender's number for the message
-	began    time.Duration
 	state    callState
 
 	delivered    bool // by any process of the receiver
 	deliveredNow bool // by its present process
-	interrupted  bool // a process of the receiver has ended since the call began
 }
 
 type callState uint8
@@ -50,7 +46,7 @@ const (
 // send calls Send. While faults last, every fourth call is canceled after sendTimeout.
 func (d *directs) send(from, to, size int) *directCall {
 	number := uint64(len(d.calls))
-	call := &directCall{from: from, to: to, size: size, began: d.c.Now()}
+	call := &directCall{from: from, to: to, size: size}
 	d.calls = append(d.calls, call)
 	in := core.Send{To: d.c.ID(to), Topic: "d", Payload: payload(number, size)}
 	d.c.Step(from, &in)
@@ -81,7 +77,6 @@ func (d *directs) stopping(slot int) {
 		}
 		if call.to == slot {
 			call.deliveredNow = false
-			call.interrupted = true
 		}
 	}
 }
@@ -141,17 +136,9 @@ func (d *directs) onEnd(slot int, e *core.Event) {
 func (d *directs) succeed(call *directCall) {
 	call.state = callSucceeded
 	d.checker.Noted(check.B5)
-	if !call.delivered && !d.mayHaveLostChunks(call) {
+	if !call.delivered {
 		d.fail(check.B5, call, "succeeds, but the message was not delivered")
 	}
-}
-
-// mayHaveLostChunks describes a known defect, for which B5 makes an exception. Send succeeds when each chunk of a message
-// has been acknowledged. But the receiver loses the chunks of an incomplete message when it restarts, and drops them
-// when no further chunk has arrived for 30 s by its clock.
-func (d *directs) mayHaveLostChunks(call *directCall) bool {
-	hasStalled := d.c.Now()-call.began >= 30*time.Second || d.s.uses(Jump)
-	return call.size > wire.ChunkSize && (call.interrupted || hasStalled)
 }
 
 // firstWaiting returns the oldest call that waits at one of some slots, or nil if no call waits there.

@@ -36,15 +36,23 @@ func (p *pair) receive(piece wire.Direct) wire.AckKind {
 	return ack
 }
 
+// transfer sends the pieces of a delivery one at a time, until an ack decides the outcome. It returns how many it has sent.
+func (p *pair) transfer(d *Delivery, receive func(sent int, piece wire.Direct) wire.AckKind) (outcome Outcome, sent int) {
+	for ; outcome == Pending && sent < 100 && p.out.Ready(d.Lane()) == d; sent++ {
+		outcome = p.out.OnAck(d, receive(sent, p.next(d)))
+	}
+	return outcome, sent
+}
+
 func TestRepeatedPiecesDeliverAMessageOnce(t *testing.T) {
 	for _, size := range []int{10, 5000, 20 * wire.ChunkSize} {
 		p := newPair()
-		d, outcome, sent := p.start(size), Pending, 0
-		for ; p.out.Ready(d.Lane()) == d; sent++ {
-			piece := p.next(d)
-			outcome = p.out.OnAck(d, p.receive(piece))
+		d := p.start(size)
+		outcome, sent := p.transfer(d, func(_ int, piece wire.Direct) wire.AckKind {
+			ack := p.receive(piece)
 			p.receive(piece)
-		}
+			return ack
+		})
 		if outcome != Delivered || p.delivered != 1 || sent != wire.Chunks(size) {
 			t.Fatalf("%d bytes: outcome %d, %d deliveries, %d pieces", size, outcome, p.delivered, sent)
 		}

@@ -69,7 +69,7 @@ func (m *Message) pieces() int {
 // Delivery is a message on its way to one member. Each piece that it hands out is acknowledged at most once, so acked <= queued.
 type Delivery struct {
 	*Message
-	queued int // pieces that were given to a send queue
+	queued int // pieces that were given to a send queue, including chunks that were sent again after their acks
 	acked  int
 	over   bool // acknowledged, refused or given up
 }
@@ -77,7 +77,7 @@ type Delivery struct {
 // TakePiece hands out the next piece of a delivery that [Outbox.Ready] has returned. The result is the index of its chunk.
 func (d *Delivery) TakePiece() int {
 	d.queued++
-	return d.queued - 1
+	return (d.queued - 1) % d.pieces()
 }
 
 // Outstanding reports whether pieces were handed out and are not acknowledged.

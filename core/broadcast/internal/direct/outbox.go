@@ -72,7 +72,7 @@ func (o *Outbox) Ready(lane wire.Lane) *Delivery {
 	queue := &o.waiting[lane]
 	for len(*queue) > 0 {
 		switch d := (*queue)[0]; {
-		case d.over, d.queued == d.pieces():
+		case d.over, d.queued == max(d.pieces(), d.acked+1): // see OnAck
 			(*queue)[0] = nil
 			*queue = (*queue)[1:]
 		case d.queued >= chunksAsked && d.acked == 0:
@@ -107,6 +107,10 @@ const (
 )
 
 // OnAck takes the ack for a piece of a delivery.
+//
+// Acks for all chunks do not prove a delivery, because a receiver discards an incomplete message when it restarts or
+// has waited too long. The last ack must therefore be ackDelivered. Otherwise the chunks are sent again from the
+// start, one for each ack, until that ack arrives. This costs one extra chunk with a receiver of release 0.7 or earlier.
 func (o *Outbox) OnAck(d *Delivery, kind wire.AckKind) Outcome {
 	d.acked++
 	switch {
@@ -115,8 +119,11 @@ func (o *Outbox) OnAck(d *Delivery, kind wire.AckKind) Outcome {
 		return Reused
 	case kind == wire.AckRefused:
 		return Refused
-	case d.acked == d.pieces():
+	case d.acked < d.pieces():
+	case kind == ackDelivered, d.pieces() == 1:
 		return Delivered
+	default:
+		o.waiting[d.Lane()] = slices.Insert(o.waiting[d.Lane()], 0, d)
 	}
 	return Pending
 }

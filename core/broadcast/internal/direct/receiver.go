@@ -53,7 +53,7 @@ const (
 	// limits, a sender has at most half as many messages under way.
 	takenMax = 2048
 	// assemblyIdle is how long an unfinished message is kept after its last chunk. A sender that
-	// has not given up repeats chunks much sooner.
+	// continues later has to send the discarded chunks again.
 	assemblyIdle = 30 * time.Second
 )
 
@@ -82,7 +82,7 @@ func (r *Receiver) Take(now member.Time, from member.NodeID, d *wire.Direct) (co
 	case d.Seq < box.floor, taken && d.Chunk == 0 && box.sums[i] != sumOf(size, d.Body):
 		return nil, ackReused, true
 	case taken:
-		return nil, wire.AckDuplicate, true
+		return nil, ackDelivered, true
 	case size > r.sizeMax:
 		r.drops[drop.Size]++
 		return nil, wire.AckRefused, true
@@ -102,8 +102,16 @@ func (r *Receiver) Take(now member.Time, from member.NodeID, d *wire.Direct) (co
 	}
 	box.taken = slices.Insert(box.taken, i, d.Seq)
 	box.sums = slices.Insert(box.sums, i, sumOf(size, content))
+	if size > len(d.Body) {
+		return content, ackDelivered, true
+	}
 	return content, wire.AckTaken, true
 }
+
+// ackDelivered answers the chunk that completes a message of several chunks, and any piece of a message that was delivered
+// before. It never answers a chunk of an incomplete message. Releases up to 0.7 send this kind for every repeated piece and
+// for no other piece, and as senders treat it like [wire.AckTaken].
+const ackDelivered = wire.AckDuplicate
 
 // ackReused answers a direct whose number the sender has finished with, or has given to another message. A sender that still
 // waits for this ack was rolled back. Directs have no other use for this kind, and earlier releases treat it like a duplicate.
@@ -152,9 +160,7 @@ func (r *Receiver) takePart(now member.Time, box *inbox, d *wire.Direct) (*assem
 		return a, wire.AckRefused, true
 	}
 	a.cameAt = now
-	if !a.Put(d.Chunk, d.Body) {
-		return a, wire.AckDuplicate, true
-	}
+	a.Put(d.Chunk, d.Body)
 	return a, wire.AckTaken, true
 }
 
