@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -160,7 +161,7 @@ var podClient = &http.Client{Timeout: 20 * time.Second}
 func (o *operator) request(pod *corev1.Pod, method, path, body string) (string, error) {
 	token, err := os.ReadFile(filepath.Join(o.dir, "secret/token"))
 	must(o.t, err)
-	req, err := http.NewRequestWithContext(o.t.Context(), method, "http://"+pod.Status.PodIP+":8500"+path, strings.NewReader(body))
+	req, err := http.NewRequestWithContext(o.t.Context(), method, "http://"+net.JoinHostPort(pod.Status.PodIP, "8500")+path, strings.NewReader(body))
 	must(o.t, err)
 	req.Header.Set("X-Consul-Token", string(token))
 	resp, err := podClient.Do(req)

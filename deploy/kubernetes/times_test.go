@@ -75,7 +75,7 @@ func (o *operator) outages(script string) (noAgent, noInstance time.Duration) {
 	service := o.run("kubectl get service hearsay -o 'jsonpath={.spec.clusterIP}'")
 	ask := func(node int) (offered bool, err error) {
 		client := http.Client{Timeout: 500 * time.Millisecond, Transport: &http.Transport{DialContext: dialFrom(node + 1), DisableKeepAlives: true}}
-		resp, err := client.Get(fmt.Sprintf("http://%s:8500/v1/health/service/node%d?passing", service, (node+1)%labNodes+1))
+		resp, err := client.Get(fmt.Sprintf("http://%s/v1/health/service/node%d?passing", net.JoinHostPort(service, "8500"), (node+1)%labNodes+1))
 		if err != nil {
 			return false, err
 		}

@@ -55,16 +55,21 @@ func watchPlan(t *testing.T, a *agent) observer {
 	return observer{"a watch plan", func() string { return last.Load().(string) }}
 }
 
-func consulTemplate(t *testing.T, a *agent) observer {
+func consulTemplatePath(t *testing.T) string {
 	t.Helper()
 	path, err := exec.Command("go", "tool", "-n", "consul-template").Output() // builds it unless that was done before
 	must(t, err)
+	return strings.TrimSpace(string(path))
+}
+
+func consulTemplate(t *testing.T, a *agent) observer {
+	t.Helper()
 	dir := t.TempDir()
 	source, rendered := filepath.Join(dir, "in"), filepath.Join(dir, "out")
 	must(t, os.WriteFile(source, []byte(`{{range service "web"}}{{.Port}} {{end}}{{key "app/color"}}`), 0o600))
-	_, err = a.client.KV().Put(&api.KVPair{Key: "app/color", Value: []byte("red")}, nil)
+	_, err := a.client.KV().Put(&api.KVPair{Key: "app/color", Value: []byte("red")}, nil)
 	must(t, err)
-	spawn(t, strings.TrimSpace(string(path)), "-consul-addr", a.http, "-template", source+":"+rendered)
+	spawn(t, consulTemplatePath(t), "-consul-addr", a.http, "-template", source+":"+rendered)
 	return observer{"consul-template", func() string {
 		text, _ := os.ReadFile(rendered) // not there yet
 		ports, _ := strings.CutSuffix(string(text), " red")
