@@ -116,7 +116,12 @@ func (s *apiServer) start(t *testing.T, name string, args ...string) {
 // get decodes what the server has at a path, unless into is nil.
 func (s *apiServer) get(t testing.TB, path string, into any) error {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+path, nil)
+	return s.request(t, http.MethodGet, path, into)
+}
+
+func (s *apiServer) request(t testing.TB, method, path string, into any) error {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), method, s.url+path, nil)
 	must(t, err)
 	req.Header.Set("Authorization", "Bearer "+s.token)
 	resp, err := s.client.Do(req)
@@ -146,8 +151,13 @@ type release struct {
 // helm runs Helm against this server.
 func (s *apiServer) helm(t *testing.T, args ...string) error {
 	t.Helper()
-	_, err := helm(t, append(args, "--kubeconfig", filepath.Join(s.dir, "kubeconfig"))...)
+	_, err := s.helmOutput(t, args...)
 	return err
+}
+
+func (s *apiServer) helmOutput(t *testing.T, args ...string) (string, error) {
+	t.Helper()
+	return helm(t, append(args, "--kubeconfig", filepath.Join(s.dir, "kubeconfig"))...)
 }
 
 // apply installs or upgrades a release, with values from the text of a file and from flags. They

@@ -38,6 +38,14 @@ func TestChartRefusesWhatItCannotPassOn(t *testing.T) {
 		"--set=stopDelaySeconds=5s":                     "want a number of seconds",
 		"--set=updateStrategy.rollingUpdate.maxSurge=1": "maxSurge must be 0",
 		`--set=podLabels.app\.kubernetes\.io/name=x`:    "is set by the chart",
+		"--set=fullnameOverride=My.Name":                "not a valid name",
+		"--set=etcd.urls=http://etcd:2379":              "set both etcd.urls and etcd.prefixes",
+		"--set=etcd.caSecret=ca":                        "set both etcd.urls and etcd.prefixes",
+		"--set=etcd.urls=a,etcd.prefixes=b,etcd.user=c": "needs etcd.passwordSecret",
+		"--set=kind=Deployment":                         "schema",
+		"--set=tls=true":                                "schema",
+		"--set=tolerations.key=a":                       "schema",
+		"--set=kind=StatefulSet,replicas=many":          "schema",
 		"--set=tls.clientCA=true":                       "needs tls.secret",
 		"--set=settings.a b=1":                          "not the name of a setting",
 		"--set-json=image.tag=1.10":                     "in quotes",
@@ -61,6 +69,10 @@ func TestHelm(t *testing.T) {
 	t.Run("the documented upgrade from the last release keeps ACLs and TLS", s.testDocumentedUpgrade)
 	t.Run("an upgrade turns no protection off unless it is told to", s.testProtections)
 	t.Run("an upgrade does not drop the owner of the data", s.testOwner)
+	t.Run("an installed release keeps its names and protections under any override", s.testInstalledNames)
+	t.Run("overrides that 0.7 ignored rename nothing", s.testIgnoredOverrides)
+	t.Run("the chart can be added to an installed parent chart", s.testDependency)
+	t.Run("the documented values for etcd reach the agent", s.testEtcd)
 }
 
 // specimens has a value for each type of setting: in a file, in --set, and as the agent must get it.

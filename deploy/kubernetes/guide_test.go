@@ -222,7 +222,9 @@ func (o *operator) playReinstall() {
 	o.wantEmpty(2)
 
 	_, withOldKey, _ := strings.Cut(o.section("install.md", "Kubernetes", 1)[0], "\n")
-	o.run(uninstall + "\nrm -r secret; mv first secret\n" + withOldKey + " " + o.apart())
+	// The data belongs to the release, whatever its objects are called.
+	o.run(uninstall + "\nrm -r secret; mv first secret\n" + withOldKey + " " + o.apart() + ",nameOverride=agents")
+	o.run("kubectl exec daemonset/hearsay-agents -- hearsay members")
 	o.wantWhole(first, "first")
 
 	renamed := *o
@@ -244,14 +246,19 @@ func (o *operator) playMemberOutside() {
 	o.await(func() error { return o.read(&o.agents()[0], "/v1/kv/mode", new(any)) })
 }
 
-// playUpgrade installs the chart and the image of a release, upgrades both, and goes back.
+// playUpgrade installs the chart and the image of a release, upgrades both, and goes back. The upgrade adds a name
+// override, which must neither rename the agents nor hide their protections from the chart.
 func (o *operator) playUpgrade(tree, kind string) {
 	o.checkOut(tree)
-	o.install(o.apart() + ",kind=" + kind + ",image.tag=" + filepath.Base(tree))
+	o.install(o.apart() + ",settings.require-token=true,kind=" + kind + ",image.tag=" + filepath.Base(tree))
 	members := o.awaitCluster(2)
 	o.put("old")
 	o.checkOut("../..")
-	o.run(o.guide("Updates"))
+	upgrade := o.guide("Updates") + " --set fullnameOverride=discovery"
+	_, err := o.try(upgrade + ",settings.require-token=false")
+	wantRefusal(o.t, err, "access control for reads")
+	o.run(upgrade)
+	o.run("kubectl get service/hearsay " + kind + "/hearsay")
 	o.wantImage("2")
 	o.wantWhole(members, "old")
 	o.put("new")

@@ -25,18 +25,25 @@ func documented(t *testing.T, verb, tree string) []string {
 	return strings.Fields(strings.Replace(command, chartDir, filepath.Join(tree, chartDir), 1))
 }
 
-func wantRefusal(t *testing.T, err error, lost string) {
+func wantRefusal(t testing.TB, err error, lost string) {
 	t.Helper()
 	if want := "would turn off: " + lost + ". "; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %q", err, want)
 	}
 }
 
-func (s *apiServer) testDocumentedUpgrade(t *testing.T) {
-	last := t.TempDir()
-	if text, err := exec.CommandContext(t.Context(), "../../tools/release", last).CombinedOutput(); err != nil {
+// unpackRelease returns the source tree of a release. Without a commit, it unpacks the last release.
+func unpackRelease(t *testing.T, commit ...string) string {
+	t.Helper()
+	tree := t.TempDir()
+	if text, err := exec.CommandContext(t.Context(), "../../tools/release", append([]string{tree}, commit...)...).CombinedOutput(); err != nil {
 		t.Fatalf("tools/release: %v\n%s", err, text)
 	}
+	return tree
+}
+
+func (s *apiServer) testDocumentedUpgrade(t *testing.T) {
+	last := unpackRelease(t)
 	must(t, s.helm(t, append(documented(t, "install", last), "--set=acl=enforce,tls.secret=own")...))
 	wantRefusal(t, s.helm(t, "upgrade", "hearsay", "hearsay", "--set=image.tag=2"), "ACL enforcement, ACLs, TLS, access control for reads")
 	must(t, s.helm(t, documented(t, "upgrade", "../..")...))
@@ -54,6 +61,9 @@ func (s *apiServer) testProtections(t *testing.T) {
 		{"tls.secret=own,tls.clientCA=true", "tls.secret=own", "client certificates"},
 		{"tls.secret=own", "tls.secret=own,settings.http=:8500", "TLS"},
 		{"kind=StatefulSet,tls.secret=own", "image.tag=2", "TLS"},
+		{"fullnameOverride=guarded,acl=log", "fullnameOverride=guarded", "ACLs"},
+		{"nameOverride=agents,kind=StatefulSet,tls.secret=own", "image.tag=2", "TLS"},
+		{"etcd.urls=http://etcd:2379,etcd.prefixes=locks/", "image.tag=2", "locks in etcd"},
 		{"acl=log,settings.require-token=true", "acl=enforce,tls.secret=own", ""},
 	} {
 		t.Run(c.before+" to "+c.after, func(t *testing.T) {

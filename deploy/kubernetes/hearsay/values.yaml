@@ -2,6 +2,12 @@
 # StatefulSet: a cluster of its own, such as an application that embeds hearsay.
 kind: DaemonSet
 
+# By default, the objects are named after the release. nameOverride changes that name to RELEASE-NAME, unless the
+# release's name already contains NAME, and fullnameOverride replaces the whole name. Set either value if the chart
+# is a dependency of another chart. An installed release keeps its names.
+nameOverride: ""
+fullnameOverride: ""
+
 # of the StatefulSet
 replicas: 3
 
@@ -34,7 +40,25 @@ acl: "off"
 # DNS and requests without a token get the rights of default-token in the secret, not those of the anonymous token.
 aclDefaultToken: false
 
-# The chart refuses an upgrade that turns off TLS, client certificates, ACLs or their enforcement, or require-token,
+# An existing etcd cluster, from which the agents serve sessions, locks and transactions.
+etcd:
+  # The client URLs of its members, such as [https://etcd-0.etcd:2379, https://etcd-1.etcd:2379].
+  urls: []
+  # The keys below these prefixes are stored in etcd, such as [locks/].
+  prefixes: []
+  # The prefix of everything that the agents store in etcd. Clusters that share an etcd need different roots.
+  root: ""
+  # An existing Secret with the CA certificate that verifies etcd, and the name of its entry in that Secret.
+  caSecret: ""
+  caKey: ca.crt
+  # An existing Secret of type kubernetes.io/tls with the agents' client certificate.
+  clientSecret: ""
+  # An etcd user, an existing Secret with the user's password, and the name of its entry in that Secret.
+  user: ""
+  passwordSecret: ""
+  passwordKey: password
+
+# The chart refuses an upgrade that turns off TLS, client certificates, ACLs or their enforcement, require-token or etcd,
 # unless this is true. Helm keeps it with the other values, so set it to false again afterwards.
 allowWeakerSecurity: false
 

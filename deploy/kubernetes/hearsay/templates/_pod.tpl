@@ -1,24 +1,15 @@
-{{- define "selector" -}}
-app.kubernetes.io/name: hearsay
-app.kubernetes.io/instance: {{ .Release.Name }}
-{{- end }}
-
-{{- define "labels" -}}
-{{ include "selector" . }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
-{{- end }}
-
-{{- define "pod" -}}
+{{- define "hearsay.pod" -}}
 {{- $daemon := eq .Values.kind "DaemonSet" -}}
 {{- $tls := .Values.tls | default dict -}}
-{{- $settings := include "settings" . | fromJson -}}
-{{- $ports := include "ports" . | fromJson -}}
+{{- $settings := include "hearsay.settings" . | fromJson -}}
+{{- $ports := include "hearsay.ports" . | fromJson -}}
+{{- $etcdFiles := include "hearsay.etcdFiles" . | fromJson -}}
 {{- /* The kubelet has no client certificate. */}}
 {{- $https := and $ports.https (not (get $settings "tls-client-ca")) -}}
 {{- /* An upgrade that reuses the values of an older chart has none. */}}
-{{- $delay := ternary 5 .Values.stopDelaySeconds (kindIs "invalid" .Values.stopDelaySeconds) | include "text" -}}
+{{- $delay := ternary 5 .Values.stopDelaySeconds (kindIs "invalid" .Values.stopDelaySeconds) | include "hearsay.text" -}}
 {{- if not (regexMatch "^[0-9]{1,4}$" $delay) }}{{ fail "stopDelaySeconds: want a number of seconds, such as 5" }}{{ end -}}
-{{- $selector := include "selector" . | fromYaml -}}
+{{- $selector := include "hearsay.selector" . | fromYaml -}}
 {{- /* In a variable, a seed command cannot be told from the seeds beside it. */}}
 {{- $args := list "agent" -}}
 {{- $join := get (.Values.settings | default dict) "join" -}}
@@ -27,18 +18,18 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
   {{- $settings = omit $settings "join" }}
 {{- end -}}
 metadata:
-  labels: {{- include "selector" . | nindent 4 }}
-  {{- range $key, $value := include "strings" .Values.podLabels | fromYaml }}
+  labels: {{- include "hearsay.selector" . | nindent 4 }}
+  {{- range $key, $value := include "hearsay.strings" .Values.podLabels | fromYaml }}
     {{- if hasKey $selector $key }}{{ fail (printf "podLabels: %s is set by the chart, which finds its pods by it" $key) }}{{ end }}
     {{ quote $key }}: {{ quote $value }}
   {{- end }}
   {{- with .Values.podAnnotations }}
-  annotations: {{- include "strings" . | nindent 4 }}
+  annotations: {{- include "hearsay.strings" . | nindent 4 }}
   {{- end }}
 spec:
   automountServiceAccountToken: false
   {{- with .Values.serviceAccountName }}
-  serviceAccountName: {{ include "text" . | quote }}
+  serviceAccountName: {{ include "hearsay.text" . | quote }}
   {{- end }}
   # Kubernetes would add variables that begin with the name of each service.
   enableServiceLinks: false
@@ -47,12 +38,12 @@ spec:
   dnsPolicy: ClusterFirstWithHostNet
   {{- end }}
   {{- with .Values.priorityClassName }}
-  priorityClassName: {{ include "text" . | quote }}
+  priorityClassName: {{ include "hearsay.text" . | quote }}
   {{- end }}
   {{- with .Values.imagePullSecrets }}
   imagePullSecrets:
     {{- range . }}
-    - name: {{ if kindIs "map" . }}{{ include "text" .name | quote }}{{ else }}{{ include "text" . | quote }}{{ end }}
+    - name: {{ if kindIs "map" . }}{{ include "hearsay.text" .name | quote }}{{ else }}{{ include "hearsay.text" . | quote }}{{ end }}
     {{- end }}
   {{- end }}
   # After the delay the agent leaves gracefully within 5 s, and then saves its state.
@@ -82,10 +73,10 @@ spec:
       topologyKey: kubernetes.io/hostname
       whenUnsatisfiable: ScheduleAnyway
       labelSelector:
-        matchLabels: {{- include "selector" . | nindent 10 }}
+        matchLabels: {{- include "hearsay.selector" . | nindent 10 }}
   {{- end }}
   {{- with .Values.nodeSelector }}
-  nodeSelector: {{- include "strings" . | nindent 4 }}
+  nodeSelector: {{- include "hearsay.strings" . | nindent 4 }}
   {{- end }}
   {{- with .Values.tolerations }}
   tolerations: {{- toYaml . | nindent 4 }}
@@ -95,7 +86,7 @@ spec:
   {{- end }}
   containers:
     - name: agent
-      image: {{ printf "%s:%s" .Values.image.repository (include "text" .Values.image.tag) | quote }}
+      image: {{ printf "%s:%s" .Values.image.repository (include "hearsay.text" .Values.image.tag) | quote }}
       imagePullPolicy: {{ .Values.image.pullPolicy }}
       args: {{ toJson $args }}
       env:
@@ -186,14 +177,29 @@ spec:
         {{- if $tls.secret }}
         - {name: tls, mountPath: /etc/hearsay-tls, readOnly: true}
         {{- end }}
+        {{- if $etcdFiles }}
+        - {name: etcd, mountPath: /etc/hearsay-etcd, readOnly: true}
+        {{- end }}
         - {name: data, mountPath: /var/lib/hearsay}
         {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
   volumes:
     - name: secret
-      secret: {secretName: {{ include "text" .Values.secret | quote }}, defaultMode: 0440}
+      secret: {secretName: {{ include "hearsay.text" .Values.secret | quote }}, defaultMode: 0440}
     {{- if $tls.secret }}
     - name: tls
-      secret: {secretName: {{ include "text" $tls.secret | quote }}, defaultMode: 0440}
+      secret: {secretName: {{ include "hearsay.text" $tls.secret | quote }}, defaultMode: 0440}
+    {{- end }}
+    {{- if $etcdFiles }}
+    # Only the named keys are mounted, because the Secret of a CA may also hold the CA's private key.
+    - name: etcd
+      projected:
+        defaultMode: 0440
+        sources:
+          {{- range $setting, $file := $etcdFiles }}
+          - secret:
+              name: {{ include "hearsay.text" $file.secret | quote }}
+              items: [{key: {{ include "hearsay.text" $file.key | quote }}, path: {{ $setting }}}]
+          {{- end }}
     {{- end }}
     {{- if $daemon }}
     - name: data

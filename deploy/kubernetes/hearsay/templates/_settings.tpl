@@ -3,11 +3,11 @@ A value as the agent reads it from a variable. Helm makes a number an int64 in -
 in a file and in the values that an upgrade reuses, where Go would print 4194304 as 4.194304e+06.
 A list becomes a,b and a map a=1,b=2.
 */}}
-{{- define "text" -}}
+{{- define "hearsay.text" -}}
 {{- if kindIs "slice" . }}
-  {{- range $i, $item := . }}{{ if $i }},{{ end }}{{ include "text" $item }}{{ end }}
+  {{- range $i, $item := . }}{{ if $i }},{{ end }}{{ include "hearsay.text" $item }}{{ end }}
 {{- else if kindIs "map" . }}
-  {{- range $i, $key := keys . | sortAlpha }}{{ if $i }},{{ end }}{{ $key }}={{ include "text" (get $ $key) }}{{ end }}
+  {{- range $i, $key := keys . | sortAlpha }}{{ if $i }},{{ end }}{{ $key }}={{ include "hearsay.text" (get $ $key) }}{{ end }}
 {{- else if kindIs "float64" . }}
   {{- if ne (floor .) . }}{{ fail (printf "put %v in quotes: as a number, 1.10 would become 1.1" .) }}{{ end }}
   {{- printf "%.0f" . }}
@@ -17,21 +17,21 @@ A list becomes a,b and a map a=1,b=2.
 {{- end }}
 
 {{- /* A map whose values must be strings, such as annotations. */}}
-{{- define "strings" -}}
+{{- define "hearsay.strings" -}}
 {{- $all := dict }}
 {{- range $key, $value := . }}
-  {{- if not (kindIs "invalid" $value) }}{{ $_ := set $all $key (include "text" $value) }}{{ end }}
+  {{- if not (kindIs "invalid" $value) }}{{ $_ := set $all $key (include "hearsay.text" $value) }}{{ end }}
 {{- end }}
 {{- toYaml $all }}
 {{- end }}
 
 {{- /* The settings that the user has given, as a JSON object of strings. */}}
-{{- define "given" -}}
+{{- define "hearsay.given" -}}
 {{- $all := dict }}
 {{- range $key, $value := .Values.settings }}
   {{- $name := $key | lower | replace "_" "-" }}
   {{- if not (regexMatch "^[a-z][a-z0-9-]*$" $name) }}{{ fail (printf "settings: %q is not the name of a setting" $key) }}{{ end }}
-  {{- $text := include "text" $value }}
+  {{- $text := include "hearsay.text" $value }}
   {{- /* Without quotes, YAML reads off as false, and 0660 as the number 432. */}}
   {{- if and (has $name (list "acl" "audit-log" "dns")) (eq $text "false") }}
     {{- $text = "off" }}
@@ -44,9 +44,9 @@ A list becomes a,b and a map a=1,b=2.
 {{- end }}
 
 {{- /* All settings with a fixed value, as a JSON object of strings. Those of the user replace those of the chart. */}}
-{{- define "settings" -}}
-{{- $given := include "given" . | fromJson }}
-{{- $name := .Release.Name }}
+{{- define "hearsay.settings" -}}
+{{- $given := include "hearsay.given" . | fromJson }}
+{{- $name := include "hearsay.fullname" . }}
 {{- $service := printf "%s.%s" $name .Release.Namespace }}
 {{- $all := dict
   "join" (printf "%s-members%s" $name (regexFind ":[0-9]+$" (get $given "bind")))
@@ -58,7 +58,7 @@ A list becomes a,b and a map a=1,b=2.
   "dns" ":8600"
 }}
 {{- /* Releases share the directory of a node. A volume may be left from another secret, or be restored under another name. */}}
-{{- $_ := set $all "data-owner" (eq .Values.kind "DaemonSet" | ternary (printf "%s.$(RELEASE_NAMESPACE)" $name) "volume") }}
+{{- $_ := set $all "data-owner" (eq .Values.kind "DaemonSet" | ternary (printf "%s.$(RELEASE_NAMESPACE)" .Release.Name) "volume") }}
 {{- /* The chart's Service lists pods that are not ready. Another one may not, and its first pod would wait for ever. */}}
 {{- if regexMatch (printf "(^|[,;\\s])%s-members($|[,;:.\\s])" $name) (get $given "join" | default $all.join) }}{{ $_ := set $all "strict-ready" "true" }}{{ end }}
 {{- /* The short names of the pod itself. Kubernetes expands the variable, which is the pod's name. */}}
@@ -84,13 +84,17 @@ A list becomes a,b and a map a=1,b=2.
   {{- $_ := set $all "acl" $acl }}
   {{- if .Values.aclDefaultToken }}{{ $_ := set $all "acl-default-token-file" "/etc/hearsay/default-token" }}{{ end }}
 {{- end }}
+{{- $etcd := include "hearsay.etcdSettings" . | fromJson }}
+{{- $all = merge $all $etcd }}
 {{- range $key, $value := $given }}{{ $_ := set $all $key $value }}{{ end }}
+{{- if and $etcd (not (and (get $all "etcd") (get $all "etcd-prefixes"))) }}{{ fail "etcd: set both etcd.urls and etcd.prefixes" }}{{ end }}
+{{- if and (get $etcd "etcd-user") (not (get $all "etcd-password-file")) }}{{ fail "etcd.user needs etcd.passwordSecret" }}{{ end }}
 {{- toJson $all }}
 {{- end }}
 
 {{- /* The ports at which other pods reach an agent with these settings, as a JSON object: gossip, and if it has them http, https and dns. */}}
-{{- define "ports" -}}
-{{- $settings := include "settings" . | fromJson }}
+{{- define "hearsay.ports" -}}
+{{- $settings := include "hearsay.settings" . | fromJson }}
 {{- $addresses := list (list "gossip" (get $settings "bind")) (list "dns" $settings.dns) }}
 {{- range regexSplit "[,;\\s]+" $settings.http -1 | reverse }}
   {{- $addresses = append $addresses (list (ternary "https" "http" (hasPrefix "https://" .)) .) }}

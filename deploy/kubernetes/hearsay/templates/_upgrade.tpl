@@ -3,13 +3,14 @@ Fails if an upgrade would take a protection away from the agents that run. That 
 with --set or --values drops all earlier values. The variables of the installed pods say what is on, whichever
 version of the chart has made them. helm template sees no cluster, and so checks nothing.
 */}}
-{{- define "keepProtections" -}}
+{{- define "hearsay.keepProtections" -}}
 {{- if and .Release.IsUpgrade (ne (toString .Values.allowWeakerSecurity) "true") }}
+  {{- $name := include "hearsay.fullname" . }}
   {{- /* The other kind is looked up only if the kind changes: the user may lack the right to read it. */}}
-  {{- $installed := lookup "apps/v1" .Values.kind .Release.Namespace .Release.Name }}
+  {{- $installed := lookup "apps/v1" .Values.kind .Release.Namespace $name }}
   {{- if not $installed }}
     {{- $other := ternary "StatefulSet" "DaemonSet" (eq .Values.kind "DaemonSet") }}
-    {{- $installed = lookup "apps/v1" $other .Release.Namespace .Release.Name }}
+    {{- $installed = lookup "apps/v1" $other .Release.Namespace $name }}
   {{- end }}
   {{- $before := dict }}
   {{- range dig "spec" "template" "spec" "containers" list $installed }}
@@ -22,13 +23,13 @@ version of the chart has made them. helm template sees no cluster, and so checks
   {{- /* Under another owner the agents would start empty. */}}
   {{- $owner := get $before "data-owner" }}
   {{- $isDefault := has $owner (list "" "volume" (printf "%s.$(RELEASE_NAMESPACE)" .Release.Name)) }}
-  {{- if not (or $isDefault (hasKey (include "given" . | fromJson) "data-owner")) }}
+  {{- if not (or $isDefault (hasKey (include "hearsay.given" . | fromJson) "data-owner")) }}
     {{- fail (printf "this upgrade would drop settings.data-owner=%s, by which the agents find their data. Set it again, or add --reset-then-reuse-values" $owner) }}
   {{- end }}
-  {{- $after := include "protections" (include "settings" . | fromJson) | fromJson }}
+  {{- $after := include "hearsay.protections" (include "hearsay.settings" . | fromJson) | fromJson }}
   {{- $lost := list }}
-  {{- range $name, $on := include "protections" $before | fromJson }}
-    {{- if and $on (not (get $after $name)) }}{{ $lost = append $lost $name }}{{ end }}
+  {{- range $protection, $on := include "hearsay.protections" $before | fromJson }}
+    {{- if and $on (not (get $after $protection)) }}{{ $lost = append $lost $protection }}{{ end }}
   {{- end }}
   {{- if $lost }}
     {{- fail (printf "this upgrade would turn off: %s. To keep the values of the release, add --reset-then-reuse-values. If you mean it, add --set allowWeakerSecurity=true" (join ", " $lost)) }}
@@ -37,7 +38,7 @@ version of the chart has made them. helm template sees no cluster, and so checks
 {{- end }}
 
 {{- /* Which protections a map of settings turns on, as a JSON object of booleans. */}}
-{{- define "protections" -}}
+{{- define "hearsay.protections" -}}
 {{- $acl := get . "acl" | lower }}
 {{- $https := contains "https://" (get . "http") }}
 {{- dict
@@ -46,5 +47,6 @@ version of the chart has made them. helm template sees no cluster, and so checks
   "access control for reads" (or (eq $acl "enforce") (has (get . "require-token" | lower) (list "true" "1" "yes")))
   "TLS" $https
   "client certificates" (and $https (ne (get . "tls-client-ca") ""))
+  "locks in etcd" (ne (get . "etcd") "")
   | toJson }}
 {{- end }}

@@ -1,15 +1,16 @@
-{{- $ports := include "ports" . | fromJson -}}
+{{- $name := include "hearsay.fullname" . }}
+{{- $ports := include "hearsay.ports" . | fromJson -}}
 # The addresses of all agents. Those that are not ready are listed, too: they have to find
 # each other first.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-members
-  labels: {{- include "labels" . | nindent 4 }}
+  name: {{ $name }}-members
+  labels: {{- include "hearsay.labels" . | nindent 4 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{- include "selector" . | nindent 4 }}
+  selector: {{- include "hearsay.selector" . | nindent 4 }}
   ports:
     - {name: gossip, port: {{ $ports.gossip }}, protocol: TCP}
     - {name: gossip-udp, port: {{ $ports.gossip }}, protocol: UDP}
@@ -19,8 +20,8 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
-  labels: {{- include "labels" . | nindent 4 }}
+  name: {{ toYaml $name }}
+  labels: {{- include "hearsay.labels" . | nindent 4 }}
 spec:
   {{- if eq .Values.kind "DaemonSet" }}
   internalTrafficPolicy: Local
@@ -28,7 +29,7 @@ spec:
   # Registrations and indexes belong to one agent.
   sessionAffinity: ClientIP
   {{- end }}
-  selector: {{- include "selector" . | nindent 4 }}
+  selector: {{- include "hearsay.selector" . | nindent 4 }}
   ports:
     {{- if $ports.http }}
     - {name: http, port: 8500, targetPort: http, protocol: TCP}
@@ -47,10 +48,10 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-dns
-  labels: {{- include "labels" . | nindent 4 }}
+  name: {{ $name }}-dns
+  labels: {{- include "hearsay.labels" . | nindent 4 }}
 spec:
-  selector: {{- include "selector" . | nindent 4 }}
+  selector: {{- include "hearsay.selector" . | nindent 4 }}
   ports:
     - {name: dns, port: 53, targetPort: dns, protocol: UDP}
     - {name: dns-tcp, port: 53, targetPort: dns-tcp, protocol: TCP}
