@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -12,6 +13,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
+
+// serviceVariable is set by the Helm chart if a name override makes the name of a release's Service differ from
+// the release's name. Its value is "SERVICE.NAMESPACE".
+const serviceVariable = "RELEASE_SERVICE"
 
 func (c *Config) sharesData() bool { return c.DataDir != "" && c.DataOwner != "" }
 
@@ -29,7 +34,8 @@ func (c *Config) claimData(ctx context.Context) error {
 		return err
 	}
 	share := c.share(ring)
-	share.IsGone = func(owner string) bool { return isUninstalled(ctx, owner, share.Owner) }
+	share.Alias = os.Getenv(serviceVariable)
+	share.IsGone = func(owner string) bool { return isUninstalled(ctx, owner, cmp.Or(share.Alias, share.Owner)) }
 	c.DataDir, err = share.Claim(ctx, c.Logger)
 	c.DataOwner = ""
 	return err
@@ -38,7 +44,7 @@ func (c *Config) claimData(ctx context.Context) error {
 // ownerLookup bounds the questions about a former owner. With the wait for its agent, it fits the chart's liveness probe.
 const ownerLookup = 8 * time.Second
 
-// isUninstalled reports whether a Helm release is gone. Its name as an owner is that of its Service, which
+// isUninstalled reports whether a Helm release is gone. Each release is given by the name of its Service, which
 // exists for as long as the release does, whatever becomes of the pods.
 func isUninstalled(ctx context.Context, owner, own string) bool {
 	ctx, cancel := context.WithTimeout(ctx, ownerLookup)

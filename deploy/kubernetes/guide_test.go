@@ -206,14 +206,17 @@ func (o *operator) playStatefulSet() {
 }
 
 func (o *operator) playReinstall() {
-	o.install(o.apart())
+	o.install(o.apart() + ",fullnameOverride=discovery")
 	first := o.awaitCluster(2)
 	o.put("first")
 
 	second := *o
 	second.release = "second"
-	o.run("helm get values hearsay -o yaml | helm install second deploy/kubernetes/hearsay --wait --values -")
+	o.run("helm get values hearsay -o yaml | helm install second deploy/kubernetes/hearsay --wait --values - --set fullnameOverride=")
 	second.wantEmpty(2)
+	if log := o.run("kubectl logs daemonset/second"); strings.Contains(log, "no longer installed") {
+		o.t.Fatalf("the second release overlooks the first release:\n%s", log)
+	}
 	o.run("helm uninstall second")
 
 	uninstall := o.guide("Uninstall, and install again")

@@ -41,6 +41,11 @@ func TestOverridesRenameEverythingExceptSelectorsAndDataOwner(t *testing.T) {
 		} {
 			got, err := helm(t, "template", "shop", "hearsay", "--set=kind="+kind+","+values)
 			must(t, err)
+			alias := regexp.MustCompile(`.*RELEASE_SERVICE, value: "` + name + `\..*\n`)
+			if want := kind == "DaemonSet" && name != "shop"; alias.MatchString(got) != want {
+				t.Errorf("%s with %s: want RELEASE_SERVICE: %v", kind, values, want)
+			}
+			got = alias.ReplaceAllString(got, "")
 			const selector, owner = "instance: shop", "shop.$(RELEASE_NAMESPACE)"
 			if want := strings.NewReplacer(selector, selector, owner, owner, "shop", name).Replace(plain); got != want {
 				t.Errorf("%s with %s:\n%s\nwant:\n%s", kind, values, got, want)

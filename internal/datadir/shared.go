@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,8 @@ import (
 
 const (
 	ownerFile = "owner"
+	// aliasFile holds the owner's name and its alias. It repeats the name, because an older release replaces only ownerFile.
+	aliasFile = "owner.alias"
 	othersDir = "others"
 	// predecessorWait is how long an agent that has named no owner may take to end. By default the chart allows a pod 35 s,
 	// and restarts one that has not answered for 50 s.
@@ -34,7 +37,9 @@ type Share struct {
 	Root    string
 	Owner   string
 	Cluster seal.ClusterID
-	// IsGone reports whether another owner is known to be uninstalled. It may be nil.
+	// Alias is the name by which other installations can check that this owner still exists. The default is Owner.
+	Alias string
+	// IsGone reports whether another owner is known to be uninstalled. It gets the owner's alias, and may be nil.
 	IsGone func(owner string) bool
 
 	former string // the name of an installation whose claim has ended
@@ -76,10 +81,27 @@ func (s Share) endedClaim() string {
 	name := strings.TrimSpace(string(text))
 	escaped, isOurs := strings.CutSuffix(name, "@"+s.Cluster.String())
 	owner, err := url.QueryUnescape(escaped)
-	if err != nil || !isOurs || owner == s.Owner || !s.IsGone(owner) {
+	if err != nil || !isOurs || owner == s.Owner || !s.IsGone(cmp.Or(s.aliasOf(name), owner)) {
 		return ""
 	}
 	return name
+}
+
+// aliasOf returns the alias that the named installation has recorded, or the empty string.
+func (s Share) aliasOf(name string) string {
+	text, _ := os.ReadFile(filepath.Join(s.Root, aliasFile)) // most owners have no alias
+	recorded, alias, _ := strings.Cut(strings.TrimSpace(string(text)), " ")
+	if recorded != name {
+		return ""
+	}
+	return alias
+}
+
+// recordAlias saves the alias if it has changed, as it can in a reinstallation. After an error, the next start tries again.
+func (s Share) recordAlias() {
+	if s.aliasOf(s.name()) != s.Alias {
+		_ = atomicfile.WriteText(filepath.Join(s.Root, aliasFile), []byte(s.name()+" "+s.Alias+"\n"))
+	}
 }
 
 // Claim returns the data directory, and takes the root if that is free. An agent of the same cluster that runs there
@@ -102,6 +124,9 @@ func (s Share) Claim(ctx context.Context, log *slog.Logger) (string, error) {
 		case <-ctx.Done():
 			return "", errors.Join(err, ctx.Err())
 		}
+	}
+	if dir == s.Root {
+		s.recordAlias()
 	}
 	if dir != s.subdirectory() {
 		return dir, err
@@ -128,6 +153,7 @@ func (s Share) tryClaim() (string, error) {
 	if dir, settled, err := s.Find(); settled || err != nil { // another one was faster
 		return dir, err
 	}
+	s.recordAlias() // first, so that nobody finds the owner without its alias
 	// An agent starts on a full disk, too, and reports that. Its next start tries again.
 	_ = atomicfile.WriteText(filepath.Join(s.Root, ownerFile), []byte(s.name()+"\n"))
 	return s.Root, nil

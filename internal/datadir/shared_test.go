@@ -53,3 +53,27 @@ func TestAnInstallationSucceedsOnlyOneOfItsClusterThatIsGone(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOwnerIsLookedUpByItsCurrentAlias(t *testing.T) {
+	root := t.TempDir()
+	for i, c := range []struct {
+		owner, alias, gone string
+		inherits           bool
+	}{
+		{"old", "first", "", true},
+		{"new", "", "old", false},
+		{"old", "second", "", true},
+		{"new", "", "first", false},
+		{"old", "", "", true},
+		{"new", "", "second", false},
+		{"new", "third", "old", true},
+		{"last", "", "third", true},
+		{"old", "", "third", false}, // the alias of a former owner
+	} {
+		share := Share{Root: root, Owner: c.owner, Alias: c.alias, Cluster: seal.ClusterID{1}, IsGone: func(name string) bool { return name == c.gone }}
+		dir, err := share.Claim(t.Context(), slog.New(slog.DiscardHandler))
+		if err != nil || (dir == root) != c.inherits {
+			t.Fatalf("start %d: %s, %v", i, dir, err)
+		}
+	}
+}

@@ -111,9 +111,15 @@ spec:
         - name: HEARSAY_ZONE
           valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
         {{- end }}
-        {{- if contains "$(RELEASE_NAMESPACE)" (get $settings "data-owner") }}
+        {{- $fullname := include "hearsay.fullname" . }}
+        {{- $needsAlias := and $daemon (ne $fullname .Release.Name) }}
+        {{- if or $needsAlias (contains "$(RELEASE_NAMESPACE)" (get $settings "data-owner")) }}
         - name: RELEASE_NAMESPACE
           valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+        {{- end }}
+        {{- /* The agents of other releases on the node look up this Service to see whether the data's owner is still installed. */}}
+        {{- if $needsAlias }}
+        - {name: RELEASE_SERVICE, value: "{{ $fullname }}.$(RELEASE_NAMESPACE)"}
         {{- end }}
         {{- range $name, $value := $settings }}
         - {name: HEARSAY_{{ $name | upper | replace "-" "_" }}, value: {{ quote $value }}}
