@@ -59,14 +59,14 @@ func TestSchemaAcceptsLooselyTypedValues(t *testing.T) {
 }
 
 // The defaults are among the values, so this test also fails if the notes do not know a name in values.yaml.
-func TestNotesReportUnknownValues(t *testing.T) {
+func (s *apiServer) testUnknownValues(t *testing.T) {
 	for values, want := range map[string]string{
 		"acl=enforce,global.a=1,podLabels.b=2,settings.log-level=warn,removed=null": "",
 		"acls=enforce":                                      "acls",
 		"enabled=false,server.replicas=3":                   "enabled, server",
 		"tls.clientCa=true,image.version=2,etcd.password=a": "etcd.password, image.version, tls.clientCa",
 	} {
-		text, err := helm(t, "install", "hearsay", "hearsay", "--dry-run=client", "--set="+values)
+		text, err := s.helmOutput(t, "install", "notes", "hearsay", "--dry-run=client", "--set="+values)
 		must(t, err)
 		const label = "unknown values: "
 		if got := strings.TrimPrefix(regexp.MustCompile(label+".*").FindString(text), label); got != want {
