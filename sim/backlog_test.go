@@ -162,9 +162,13 @@ func TestUrgentWritesOvertakeALongBacklog(t *testing.T) {
 		if f := c.Machine(0).Freshness(); f.Age(member.Time(c.Clock(0))+1) == 0 {
 			t.Fatalf("n0 shows %s out of order, and is not stale", key)
 		}
-		if took, lacking := confirmed(t, c, 1, key, "2"); took > time.Second || lacking != nil {
+		// The busy writer's acknowledgments queue behind its own batches, so n1 may judge it to be slow. A write then
+		// names it in a warning instead of waiting for it, but must still reach it in time.
+		took, lacking := confirmed(t, c, 1, key, "2")
+		if took > time.Second || slices.ContainsFunc(lacking, func(node int) bool { return node != 5 }) {
 			t.Fatalf("write %d of another member takes %v, and %v lack it", i, took, lacking)
 		}
+		until(t, c, time.Second-took, "the busy writer shows the write", func() bool { return shownAt(c, 5, key) == "2" })
 	}
 	until(t, c, began+32*time.Second-c.Now(), "the backlog has arrived", showKey(c, all, last))
 	c.Run(3 * time.Second)
