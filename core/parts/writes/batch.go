@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast"
+	"github.com/hearsay-gossip/hearsay/core/congestion"
 	"github.com/hearsay-gossip/hearsay/core/parts/writes/internal/sender"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -31,6 +32,9 @@ const (
 	// PublishBurst is how many writes of a burst are broadcast one by one, before later writes share batches.
 	PublishBurst    = sender.PacerBurst
 	publishPauseMax = time.Second
+	// memberPause is what each member adds to the pause on an idle link. Every member gets a copy of a batch and
+	// acknowledges it, so a writer's small batches cause about 2,000 datagrams per second at most.
+	memberPause = time.Millisecond
 )
 
 // size returns how many bytes the writes take.
@@ -57,13 +61,10 @@ func (b *batch) due() member.Time {
 }
 
 // publish broadcasts the batch. It reports false if there is no room for it until members have
-// received earlier broadcasts. The batch then waits.
+// received earlier broadcasts. The batch then waits. Otherwise the caller empties it.
 func (b *batch) publish(now member.Time, to *broadcast.Machine, pause time.Duration) (seq uint64, ok bool) {
 	seq, _, err := to.PublishContent(now, b.content, b.size())
 	b.pacer.OnAttempt(now, pause)
-	if err == nil {
-		b.content = nil
-	}
 	return seq, err == nil
 }
 
@@ -71,4 +72,13 @@ func (b *batch) publish(now member.Time, to *broadcast.Machine, pause time.Durat
 // the network carries, and sends fewer and larger batches when a queue builds up.
 func (w *Broadcaster) pause() time.Duration {
 	return min(max(w.control.Overall().Timeout(), sender.PauseMin), publishPauseMax)
+}
+
+// sharedPause returns the pause between two batches of KV writes. Clients wait for these writes, and the full pause would
+// cost them a second round trip. It therefore applies only if there are signs of a queue, or if the cluster is large.
+func (w *Broadcaster) sharedPause(now member.Time) time.Duration {
+	if w.control.State(now) >= congestion.Delayed || !w.control.Unqueued(now) {
+		return w.pause()
+	}
+	return min(max(time.Duration(w.swim.Live())*memberPause, sender.PauseMin), w.pause())
 }

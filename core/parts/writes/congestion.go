@@ -13,6 +13,7 @@ type Congestion interface {
 	IsOverloaded(now member.Time) bool
 	State(now member.Time) congestion.State
 	HasDelay() bool
+	Unqueued(now member.Time) bool
 	Overall() congestion.RoundTrip
 	SteadyDelay(now member.Time) time.Duration
 }

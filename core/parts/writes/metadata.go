@@ -102,11 +102,11 @@ func (w *Broadcaster) publishMetadata(now member.Time) {
 		b.content = writes
 		return
 	}
+	b.empty()
 	w.verifier.metadata = number
 	if delta != nil && delta.To < delta.Latest { // it is too much for a batch, so the members fetch it
 		store.Announce()
 	}
-	b.empty()
 }
 
 // congestedPauses is how many times longer the pause between two batches of metadata is on a full link.

@@ -33,7 +33,7 @@ func (w *Broadcaster) network(now member.Time) sender.Network {
 		RoundTrip:   trip.Mean,
 		Jitter:      trip.Deviation,
 		SteadyDelay: w.control.SteadyDelay(now),
-		Pause:       w.pause(),
+		Pause:       w.sharedPause(now),
 		HasDelay:    w.control.HasDelay(),
 		IsFull:      w.control.State(now) == congestion.Congested || w.control.IsOverloaded(now),
 		IsAlone:     w.swim.Len() == 1,

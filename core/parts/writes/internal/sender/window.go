@@ -187,7 +187,7 @@ func (w *window) resize(now member.Time, f *flight) {
 	switch {
 	case took > target && (f.load > windowMin || 2*f.load > size):
 		size = max(min(size, fits), windowMin)
-	case took <= target && fits >= size:
+	case fits >= size:
 		size += int(int64(fits-size) * int64(f.bytes) / int64(f.load)) // one lucky flight counts only for its share
 	default: // too little was under way to tell
 		return
