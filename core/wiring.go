@@ -83,8 +83,10 @@ func (m *Machine) startMachines(now Time) {
 		LinkFull:  m.control.Streams.LinkFull,
 		Withheld:  func() (uint64, bool) { return m.writes.Withheld() },
 		Arriving:  func(now Time) bool { return m.writes.Arriving(now) },
-		Lagging:   func() bool { return m.ledger.Lagging() },
-		Peers:     m.roster.Live,
+
+		LargeBacklog: func() bool { return m.writes.HasLargeBacklog() },
+		Lagging:      func() bool { return m.ledger.Lagging() },
+		Peers:        m.roster.Live,
 	})
 	m.opinions = opinion.New(cfg.ID, &detector{swim: m.swim}, &m.out)
 }

@@ -18,7 +18,7 @@ type Limits struct {
 	OriginBytes int
 	// Rate is how fast a node may write, in bytes a second; default 16 MiB. In each second in which
 	// it has a lasting backlog of some MiB, the node halves its rate. Afterwards the rate rises by a sixteenth of
-	// the limit a second.
+	// the limit a second. The default applies only while [Config.LargeBacklog] reports true.
 	Rate int
 	// PeerRate is how much a peer that catches up may be sent, in bytes a second; default 128 MiB.
 	PeerRate int

@@ -1,9 +1,12 @@
 package facts
 
 import (
+	"errors"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -45,6 +48,34 @@ func TestASteadyWriterIsSlowedOnceASecond(t *testing.T) {
 		writeFor(step.after)
 		if p.slowDown(now); p.rate != step.want {
 			t.Errorf("at %v: %d bytes a second, want %d", now, p.rate, step.want)
+		}
+	}
+}
+
+func TestWhichWritesTheRateAppliesTo(t *testing.T) {
+	value := strings.Repeat("v", 100)
+	for name, c := range map[string]struct {
+		rate    int
+		backlog bool
+		key     string
+		want    error
+	}{
+		"no backlog":      {0, false, "k", nil},
+		"large backlog":   {0, true, "k", ErrBackpressure},
+		"revocation":      {0, true, InternalPrefix + "revoked", nil},
+		"configured rate": {16 << 20, false, "k", ErrBackpressure},
+	} {
+		s := New(0, Config{
+			ID: member.NodeID{1}, Epoch: 1, Out: new(effect.Out), Limits: Limits{Rate: c.rate},
+			Broadcast:    func(member.Time, *Entry) bool { return true },
+			LargeBacklog: func() bool { return c.backlog },
+		})
+		s.writer.pace.admit(0, 64<<20) // uses up the burst
+		if _, err := s.Put(0, Change{Key: c.key, Value: value}); !errors.Is(err, c.want) {
+			t.Errorf("%s: got %v, want %v", name, err, c.want)
+		}
+		if made := s.Lookup(c.key) != nil; made != (c.want == nil) {
+			t.Errorf("%s: the write was made: %v", name, made)
 		}
 	}
 }

@@ -43,6 +43,9 @@ type Config struct {
 	// Withheld returns the first write of this node that anti-entropy should leave to Broadcast, along with all later
 	// ones. Otherwise the members would fetch a backlog all at once. It may be nil.
 	Withheld func() (first uint64, any bool)
+	// LargeBacklog reports whether so many writes wait for the network that the default of [Limits.Rate] applies.
+	// If it is nil, the rate always applies.
+	LargeBacklog func() bool
 	// Members says which members must have seen a deletion before it can be forgotten. If it is
 	// nil, deletions are never forgotten.
 	Members Members
@@ -138,6 +141,9 @@ func New(now member.Time, cfg Config) *Store {
 	}
 	if cfg.Recovering == nil {
 		cfg.Recovering = func(member.Time) bool { return false }
+	}
+	if cfg.Limits.Rate != 0 { // a configured rate always applies
+		cfg.LargeBacklog = nil
 	}
 	cfg.Limits.setDefaults()
 	if cfg.PayloadMax == 0 {

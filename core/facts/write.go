@@ -113,10 +113,19 @@ func (w *writer) admit(now member.Time, e *Entry, fits func(*Entry) error) error
 	if err := fits(e); err != nil {
 		return err
 	}
-	if !w.pace.admit(now, len(e.text)) {
+	if w.isPaced(e) && !w.pace.admit(now, len(e.text)) {
 		return fmt.Errorf("limit is %d bytes a second for now: %w", w.pace.rate, ErrBackpressure)
 	}
 	return nil
+}
+
+// isPaced reports whether the write rate applies to a write. A backlog does not hold up hearsay's own data,
+// because an operator must be able to revoke the token of the client that causes the backlog.
+func (w *writer) isPaced(e *Entry) bool {
+	if w.cfg.LargeBacklog == nil {
+		return true
+	}
+	return w.cfg.LargeBacklog() && !strings.HasPrefix(e.text, InternalPrefix)
 }
 
 // write gives an entry of this node a time and a dot, stores it, and sends it to all members.

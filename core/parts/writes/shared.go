@@ -23,6 +23,9 @@ func (w *Broadcaster) Hurry() { w.sender.Hurry() }
 // Backlogged reports whether writes of shared facts wait for room in the send window.
 func (w *Broadcaster) Backlogged() bool { return w.sender.Backlogged() }
 
+// HasLargeBacklog implements [facts.Config.LargeBacklog].
+func (w *Broadcaster) HasLargeBacklog() bool { return w.sender.HasLargeBacklog() }
+
 // Withheld implements [facts.Config.Withheld].
 func (w *Broadcaster) Withheld() (first uint64, any bool) { return w.sender.Withheld() }
 

@@ -82,7 +82,7 @@ func (s *Sender) reviewBacklog(now member.Time) {
 	if !lasts {
 		return
 	}
-	if s.backlog.bytes > WindowMax {
+	if s.HasLargeBacklog() {
 		s.cfg.Store.SlowDown(now)
 	}
 	if s.backlog.bytes > obsoleteMin && s.backlog.isObsolete(s.cfg.Store) {

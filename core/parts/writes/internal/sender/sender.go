@@ -121,6 +121,10 @@ func (s *Sender) Hurry() {
 // Backlogged reports whether writes are waiting for room in the window or on the link.
 func (s *Sender) Backlogged() bool { return !s.review.Stopped() }
 
+// HasLargeBacklog reports whether more writes are waiting than the largest window holds. Accepting further writes at
+// full speed would then only use up memory.
+func (s *Sender) HasLargeBacklog() bool { return s.backlog.bytes > WindowMax }
+
 // Withheld returns the first write that anti-entropy must leave to the sender, along with all later writes.
 // Otherwise anti-entropy would send the backlog regardless of the window.
 func (s *Sender) Withheld() (first uint64, ok bool) {
