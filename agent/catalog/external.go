@@ -10,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+	"github.com/hearsay-gossip/hearsay/internal/agent/writequeue"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -21,7 +22,7 @@ type externals struct {
 }
 
 // RegisterNode adds a node that runs no agent, or services and checks to one. Errors: [ErrInvalid], and those
-// of a write of shared facts.
+// of a write of shared facts. If a backlog interrupts the registration, RegisterNode waits up to ten seconds to complete it.
 func (s *externals) RegisterNode(ctx context.Context, e External) error {
 	s.mu.RLock()
 	e.Node.Name = s.machine.ExternalName(e.Node.Name)
@@ -31,7 +32,7 @@ func (s *externals) RegisterNode(ctx context.Context, e External) error {
 	if err != nil {
 		return err
 	}
-	_, changed, err := records.Externals.Facts(s.cfg.Node).PutAll(ctx, writes)
+	changed, err := writequeue.PutAll(ctx, records.Externals.Facts(s.cfg.Node), writes)
 	if err != nil {
 		return fmt.Errorf("register node %q: %w", e.Node.Name, err)
 	}

@@ -2,11 +2,13 @@ package httpapi
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"net/http"
 	"slices"
 	"strings"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -196,10 +198,12 @@ func (h *consulCatalog) register(w http.ResponseWriter, r *http.Request) error {
 			}
 			return c.OverrideTags(r.Context(), id, of.ID, external.Service.Tags)
 		}
-		if err := mayRegisterNode(callerOf(r), c, &external); err != nil {
-			return err
-		}
-		return c.RegisterNode(r.Context(), external)
+		return h.whenAdmitted(r, bodySize(r), func() error {
+			if err := mayRegisterNode(callerOf(r), c, &external); err != nil {
+				return err
+			}
+			return c.RegisterNode(r.Context(), external)
+		})
 	})
 }
 
@@ -260,7 +264,11 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request, body 
 		default: // Consul answers true all the same
 			addProblem(w, "nothing was removed: no node without an agent has that; members remove their own services")
 		}
-		return c.DeregisterNode(r.Context(), body.Node, body.ServiceID, body.CheckID)
+		err := h.whenAdmitted(r, bodySize(r), func() error { return c.DeregisterNode(r.Context(), body.Node, body.ServiceID, body.CheckID) })
+		if isDeferred && errors.Is(err, hearsay.ErrFactsBusy) { // status 429 would be wrong, because the deletion is stored
+			return nil
+		}
+		return err
 	})
 }
 

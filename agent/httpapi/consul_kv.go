@@ -293,7 +293,12 @@ func (h *consulKV) write(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return bodyRefusal(err, "value", api.ReasonValueLimit)
 	}
-	dot, err := userFacts(h.node, "").On(terms).Put(r.Context(), key, string(value))
+	text := string(value)
+	var dot hearsay.Dot
+	err = h.whenAdmitted(r, int64(len(text)), func() (err error) {
+		dot, err = userFacts(h.node, "").On(terms).Put(r.Context(), key, text)
+		return err
+	})
 	if errors.Is(err, hearsay.ErrFactsFull) {
 		return h.largest.explain(err, userFacts(h.node, ""), callerOf(r).has)
 	}
@@ -356,7 +361,10 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 	case key == "":
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, "Missing key name")
 	case g.copies != 0 || h.staleness().Age > 0: // another member may have a value that this agent does not know of
-		written.first, err = facts.DeleteAnyway(r.Context(), key)
+		err = h.whenAdmitted(r, 0, func() (err error) {
+			written.first, err = userFacts(h.node, "").DeleteAnyway(r.Context(), key)
+			return err
+		})
 		written.last = written.first
 	default: // a tombstone for a missing key could beat the client's next write at another agent
 		_, err = facts.Delete(r.Context(), key)

@@ -45,5 +45,6 @@
 //	encoded        encodes and compresses a body in parts
 //	turnstile      lets large responses take turns
 //	pace           sets the deadlines of slow clients
+//	writequeue     lets writes wait for a backlog to drain; see backpressure.go
 //	checkoutput    shortens and repairs the output of a check in a request
 package httpapi

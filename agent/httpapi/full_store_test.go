@@ -41,21 +41,16 @@ func TestADeletionWithoutRoomForItsTombstoneFailsOnlyIfItAsksForCopies(t *testin
 			}
 		}
 	}
-	deletes := func(status int) {
-		path := "/v1/kv/" + strings.Repeat("k", 512)
-		checkRows(t, addr, []row{
-			{method: "DELETE", path: path, status: http.StatusOK, want: "=true"},
-			{method: "DELETE", path: path + "?copies=1", status: status},
-		})
-	}
 	value := strings.Repeat("v", api.KVValueMax)
 	put := func(key string) (hearsay.Dot, error) { return store.Put(t.Context(), key, value) }
 
-	fill(hearsay.ErrBackpressure, put)
-	deletes(http.StatusTooManyRequests)
 	fill(hearsay.ErrFactsFull, put)
 	fill(hearsay.ErrFactsFull, func(key string) (hearsay.Dot, error) { return store.DeleteAnyway(t.Context(), key) })
-	deletes(http.StatusInsufficientStorage)
+	path := "/v1/kv/" + strings.Repeat("k", 512)
+	checkRows(t, addr, []row{
+		{method: "DELETE", path: path, status: http.StatusOK, want: "=true"},
+		{method: "DELETE", path: path + "?copies=1", status: http.StatusInsufficientStorage},
+	})
 }
 
 func TestAFullStoreNamesWhatFillsIt(t *testing.T) {

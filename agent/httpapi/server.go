@@ -25,6 +25,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
+	"github.com/hearsay-gossip/hearsay/internal/agent/writequeue"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -180,6 +181,7 @@ type backend struct {
 	agent     Agent // of cfg
 	catalogue *catalogue
 	waiters   *waiters
+	writes    *writequeue.Queue
 	cache     *answers
 	warnings  warningLimiter
 	nearReads atomic.Uint64 // the version of round-trip times: see shared
@@ -217,6 +219,7 @@ func New(cfg Config) *Server {
 	b := &backend{
 		cfg: cfg, node: cfg.Node, agent: cfg.Agent, waiters: &waiters{refused: refused, turn: cache.turn}, cache: cache,
 		catalogue: &catalogue{Catalog: cfg.Catalog, node: cfg.Node, synced: cfg.Synced, save: cfg.SaveServices, begun: time.Now()},
+		writes:    writequeue.New(),
 	}
 	s := &Server{backend: b, hosts: make(map[string]bool), mux: http.NewServeMux(), refused: refused, table: make(table)}
 	for _, h := range itemsOf(cfg.Hosts) {

@@ -1,0 +1,40 @@
+package writequeue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// Facts is the part of [view.Facts] that [PutAll] uses.
+type Facts interface {
+	PutAll(ctx context.Context, writes []view.FactWrite) (taken, changed int, err error)
+}
+
+// PutAll makes writes that belong together, and returns how many values have changed. Unlike [view.Facts.PutAll], it
+// returns [view.ErrFactsBusy] only if it has changed nothing, as [Queue.Do] requires.
+//
+// If the node refuses the first write, PutAll returns at once. If the node refuses a later write, PutAll keeps trying
+// for [WaitMax], and then reports a partial result with [context.DeadlineExceeded].
+func PutAll(ctx context.Context, facts Facts, writes []view.FactWrite) (changed int, err error) {
+	began, done := time.Now(), 0
+	for {
+		taken, news, err := facts.PutAll(ctx, writes[done:])
+		done += taken
+		changed += news
+		isLate := time.Since(began) >= WaitMax
+		switch {
+		case !errors.Is(err, view.ErrFactsBusy), done == 0, isLate && changed == 0:
+			return changed, err
+		case isLate:
+			return changed, fmt.Errorf("only %d of %d records were written, because the backlog did not drain: %w", done, len(writes), context.DeadlineExceeded)
+		}
+		if !sleep.For(ctx, retryEvery) {
+			return changed, ctx.Err()
+		}
+	}
+}
