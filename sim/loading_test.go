@@ -47,7 +47,7 @@ func TestANewNodeIsLoadingUntilItHasTheFacts(t *testing.T) {
 		{"one packet", 2, false, false, quiet},
 		{"many frames", 3000, false, false, quiet},
 		{"one packet, others write", 2, true, false, writing},
-		{"many frames, others write", 3000, true, false, quiet},
+		{"many frames, others write", 3000, true, false, writing},
 		{"one packet, it has written", 2, false, true, writing},
 		{"many frames, it has written", 3000, false, true, quiet},
 	} {
