@@ -24,6 +24,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/audit"
 	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
+	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
@@ -72,6 +73,7 @@ type Agent struct {
 
 	federation *federation.Federation // nil without the setting datacenter
 	queries    *storedquery.Store
+	locks      *locks.Store // nil without the setting etcd
 
 	doctor *doctor.Doctor
 	reread func() error // see doctor.WithRecheck; may be nil
@@ -201,6 +203,9 @@ func (a *Agent) open(ctx context.Context, cfg hearsay.Config, at listeners, toke
 	if err := a.serveNames(ctx); err != nil {
 		return err
 	}
+	if err := a.startLocks(); err != nil {
+		return err
+	}
 	a.startProblems()
 	a.startDoctor(&cfg)
 	return a.serve(at, token)
@@ -272,6 +277,9 @@ func (a *Agent) serve(at listeners, token string) error {
 	if a.dns != nil {
 		source.DNS = a.dns.Counts
 	}
+	if a.locks != nil {
+		source.Etcd = a.etcdMetrics
+	}
 	if a.disk.state != nil {
 		source.Saves = a.disk.saves
 	}
@@ -302,7 +310,7 @@ func (a *Agent) serve(at listeners, token string) error {
 		Catalog: a.catalog, SaveServices: a.disk.saveServices, Reload: a.onReload(), Log: a.log, Keys: keys,
 		ListLeft: a.cfg.ListLeft, Hosts: a.cfg.HTTPHosts, RequireToken: a.cfg.RequireToken, Pprof: a.cfg.Pprof, Demo: a.cfg.Demo,
 		Tokens: a.tokens, Audit: a.audit, ConnsPerClient: a.cfg.HTTPMaxConnsPerClient, WriteNetworks: writers,
-		Federation: a.federation, Queries: a.queries, Diagnose: a.doctor.Diagnose, Proof: proof,
+		Federation: a.federation, Queries: a.queries, Locks: a.locks, Diagnose: a.doctor.Diagnose, Proof: proof,
 		Freshness: a.node.Freshness, MaxStale: a.cfg.MaxStale, KVCopies: a.cfg.kvCopies(), StrictChecks: a.cfg.StrictChecks,
 	})
 	a.http.SetToken(token)

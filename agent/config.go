@@ -224,6 +224,17 @@ type Config struct {
 	// service that asks for one. Without CheckKey, the key is in CheckCert.
 	CheckCert, CheckKey string
 
+	// Etcd has the URLs of the members of an etcd. With it, the HTTP interface serves sessions, and stores the keys that
+	// begin with one of EtcdPrefixes in etcd, where they support locks, check-and-set and transactions.
+	Etcd, EtcdPrefixes []string
+	// EtcdRoot begins the names of all that the agent stores in etcd. The default is "hearsay/".
+	EtcdRoot string
+	// EtcdCA is the file of the CAs that verify etcd's members; the default is the system's CAs. EtcdCert and EtcdKey are
+	// the files of the client certificate. Without EtcdKey, the key is in EtcdCert.
+	EtcdCA, EtcdCert, EtcdKey string
+	// EtcdUser is the user as whom the agent logs in to etcd. EtcdPasswordFile is read for each login.
+	EtcdUser, EtcdPasswordFile string
+
 	// MaxStale makes the agent refuse reads of replicated data, over HTTP and DNS, while that is older:
 	// see [hearsay.Freshness]. Tokens other than the management token are then good only for diagnosis.
 	// The catalog has an age of its own. 0 sets no limit.
@@ -278,7 +289,7 @@ func (c Config) Validate() error {
 			errs = append(errs, errors.New("a dev node cannot advertise an address, since it uses only the loopback interface"))
 		}
 	}
-	errs = append(errs, c.validateHTTP(), c.validateDNS(), c.validateACL(), c.validateDatacenter())
+	errs = append(errs, c.validateHTTP(), c.validateDNS(), c.validateACL(), c.validateDatacenter(), c.validateEtcd())
 	if c.RequireToken && c.TokenFile == "" {
 		errs = append(errs, errors.New("require-token needs a token-file"))
 	}

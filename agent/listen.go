@@ -180,6 +180,7 @@ type certificates struct {
 	server  *tlsfiles.Store // of the HTTP interface
 	checks  *tlsfiles.Store
 	gateway *tlsfiles.Store
+	etcd    *tlsfiles.Store
 }
 
 // tlsFiles returns the files of the HTTP interface, and those of checks.
@@ -218,29 +219,32 @@ func (c *Config) certificates() (out certificates, err error) {
 	if err == nil {
 		out.gateway, err = c.gatewayFiles()
 	}
+	if err == nil {
+		out.etcd, err = tlsfiles.Open(c.etcdFiles())
+	}
 	return out, err
 }
 
 // watch makes later reads of the files operations of a watch.
 func (c certificates) watch(w *hang.Watch) {
-	for _, store := range []*tlsfiles.Store{c.server, c.checks, c.gateway} {
+	for _, store := range []*tlsfiles.Store{c.server, c.checks, c.gateway, c.etcd} {
 		store.Watch(w)
 	}
 }
 
 // reload reads the files now.
 func (c certificates) reload() error {
-	return errors.Join(c.server.Reload(), c.checks.Reload(), c.gateway.Reload())
+	return errors.Join(c.server.Reload(), c.checks.Reload(), c.gateway.Reload(), c.etcd.Reload())
 }
 
 // refusal says why some file is not in use; empty if all are.
 func (c certificates) refusal() string {
-	return cmp.Or(c.server.Refusal(), c.checks.Refusal(), c.gateway.Refusal())
+	return cmp.Or(c.server.Refusal(), c.checks.Refusal(), c.gateway.Refusal(), c.etcd.Refusal())
 }
 
 // expiries returns when the certificates in use expire.
 func (c certificates) expiries() (all []telemetry.Certificate) {
-	for _, store := range []*tlsfiles.Store{c.server, c.checks, c.gateway} {
+	for _, store := range []*tlsfiles.Store{c.server, c.checks, c.gateway, c.etcd} {
 		for setting, first := range store.Expiring {
 			if store == c.gateway && setting == "tls-cert" {
 				continue // the server has the same file

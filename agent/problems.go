@@ -93,6 +93,9 @@ func (a *Agent) publishOwn(key string, value []byte) error {
 // listProblems returns the problems of this agent. With all, it adds those that the other live members
 // have published.
 func (a *Agent) listProblems(all bool) []api.AgentProblem {
+	if a.locks != nil {
+		a.locks.Refresh()
+	}
 	list := a.problems.look()
 	if !all {
 		return list

@@ -55,6 +55,7 @@ type parts struct {
 
 	records    problem.Records
 	federation problem.Federation
+	etcd       problem.Etcd
 }
 
 func (a *Agent) readParts() parts {
@@ -71,6 +72,7 @@ func (a *Agent) readParts() parts {
 	if f := a.federation; f != nil {
 		p.federation = problem.Federation{Misnamed: f.Misnamed(), LinkFaults: f.LinkFaults(), Primary: f.Primary(), CopyFailure: f.CopyFailure()}
 	}
+	p.etcd = a.seeEtcd()
 	return p
 }
 
@@ -122,6 +124,7 @@ func (a *Agent) sight() *problem.Sight {
 		Broken: p.broken, Reported: p.reported, Lag: p.lag, Links: a.links(), LastResort: p.held, Keys: keys.accepted, KeyAge: keys.age,
 		DiskFailure: a.disk.failure(), AuditFailure: a.audit.Problem(), TokenFailure: a.tokenFailure(), FilesFailure: a.files.problem(),
 	}
+	s.Etcd = p.etcd
 	s.BackupDue = backup.Due(a.node)
 	s.KeyFile, s.TLSFailure = a.ringFiles.outdatedFile(), a.certs.refusal()
 	s.KeyUnconfirmed = a.keyUnconfirmed()

@@ -21,7 +21,8 @@ func ValidateFiles(c Config) error {
 	}
 	_, ring := c.ring()
 	_, certificates := c.certificates()
-	errs := []error{ring, certificates}
+	_, password := c.etcdPassword()
+	errs := []error{ring, certificates, password}
 	for _, file := range []string{c.TokenFile, c.ACLDefaultTokenFile, c.ACLSecretsKeyFile} {
 		_, err := tokenIn(file)
 		errs = append(errs, err)

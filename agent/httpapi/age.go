@@ -21,7 +21,7 @@ func (b *backend) staleness() staleness { return b.stalenessOf(allFacts) }
 
 // stalenessOf returns that for the data of a source.
 func (b *backend) stalenessOf(of source) staleness {
-	if b.cfg.Freshness == nil {
+	if b.cfg.Freshness == nil || of.linearizable {
 		return staleness{}
 	}
 	f := b.cfg.Freshness()

@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
 	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
+	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 	"github.com/hearsay-gossip/hearsay/rotation"
 )
@@ -116,6 +117,12 @@ var sentinels = []struct {
 	{acl.ErrTooLarge, http.StatusRequestEntityTooLarge, api.ReasonACLLimit},
 	{acl.ErrFull, http.StatusInsufficientStorage, api.ReasonACLLimit},
 	{tokens.ErrLoading, http.StatusInternalServerError, api.ReasonNotReady},
+	{locks.ErrUnknown, http.StatusInternalServerError, api.ReasonUnreachable},
+	{locks.ErrUnavailable, http.StatusInternalServerError, api.ReasonUnreachable},
+	{locks.ErrContended, http.StatusInternalServerError, api.ReasonBackpressure},
+	{locks.ErrInvalid, http.StatusBadRequest, api.ReasonBadRequest},
+	{locks.ErrTooLarge, http.StatusRequestEntityTooLarge, api.ReasonValueLimit},
+	{locks.ErrUnsupported, http.StatusNotImplemented, api.ReasonNeedsConsensus},
 	{context.DeadlineExceeded, http.StatusGatewayTimeout, api.ReasonTimeout},
 }
 
@@ -129,6 +136,9 @@ func refusalOf(err error) *refusal {
 	}
 	if bad, is := errors.AsType[filter.Error](err); is {
 		return &refusal{http.StatusBadRequest, api.Problem{Error: bad.Error(), Reason: api.ReasonBadFilter}}
+	}
+	if bad, is := errors.AsType[locks.SessionError](err); is {
+		return &refusal{http.StatusInternalServerError, api.Problem{Error: bad.Error(), Reason: api.ReasonBadRequest}}
 	}
 	for _, s := range sentinels {
 		if errors.Is(err, s.err) {

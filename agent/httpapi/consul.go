@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
 )
 
 // consulPath begins the paths of Consul's interface, and of hearsay's below api.Prefix.
@@ -36,7 +38,7 @@ func (s *Server) consul(w http.ResponseWriter, r *http.Request) error {
 	}
 	e, name, allowed := s.table.find(r.Method, r.URL.Path)
 	if e == nil {
-		return noEndpoint(w, r, allowed)
+		return s.noEndpoint(w, r, allowed)
 	}
 	if _, of, named := strings.Cut(e.path, "{"); named {
 		if name == "" {
@@ -52,16 +54,16 @@ func (s *Server) consul(w http.ResponseWriter, r *http.Request) error {
 }
 
 // noEndpoint answers a request for which the table has nothing. allowed are the methods of its path.
-func noEndpoint(w http.ResponseWriter, r *http.Request, allowed []string) error {
+func (s *Server) noEndpoint(w http.ResponseWriter, r *http.Request, allowed []string) error {
 	if allowed == nil {
-		return cmp.Or(unsupported(w, r), refuse(http.StatusNotFound, api.ReasonNotFound, "no such endpoint: "+quote(r.URL.Path)))
+		return cmp.Or(s.unsupported(w, r), refuse(http.StatusNotFound, api.ReasonNotFound, "no such endpoint: "+quote(r.URL.Path)))
 	}
 	methods := strings.Join(allowed, ", ")
 	w.Header().Set("Allow", methods)
 	if r.Method == http.MethodOptions {
 		return nil
 	}
-	return cmp.Or(unsupported(w, r), refuse(http.StatusMethodNotAllowed, api.ReasonMethod, quote(r.Method)+" is not allowed here; allowed: "+methods))
+	return cmp.Or(s.unsupported(w, r), refuse(http.StatusMethodNotAllowed, api.ReasonMethod, quote(r.Method)+" is not allowed here; allowed: "+methods))
 }
 
 // wholeQuery refuses a query whose names cannot be parsed. The standard library would ignore parts of
@@ -124,7 +126,7 @@ func plainly(h handler) handler {
 func writePlainError(w http.ResponseWriter, err error) {
 	refused := refusalOf(err)
 	text := strings.ReplaceAll(refused.Problem.Error, "\n", "; ")
-	if refused.Reason == api.ReasonNotReady || refused.Reason == api.ReasonStale {
+	if refused.Reason == api.ReasonNotReady || refused.Reason == api.ReasonStale || errors.Is(err, locks.ErrUnavailable) {
 		text += " (in Consul's words: No cluster leader)" // for these, clients wait and retry
 	}
 	w.Header().Del("Content-Length")
@@ -140,14 +142,15 @@ func setIndex(w http.ResponseWriter, index uint64) {
 // unsupportedHeader names the feature of Consul that an answer with 501 is about.
 const unsupportedHeader = "X-Hearsay-Unsupported"
 
+// etcdAdvice ends the refusal of a request that an agent can serve from etcd.
+const etcdAdvice = "; an agent with --etcd serves sessions, and supports this for the keys below its --etcd-prefixes"
+
 const meshReason = "a service mesh needs a certificate authority and access rules, on which all agents have to agree"
 
 // lacking are the features of Consul that need agreement, by the beginnings of their paths
 // below /v1/. A path that ends with a slash stands for all below it, and for itself without the
 // slash.
 var lacking = []struct{ feature, paths, reason string }{
-	{"sessions", "session/", "a lock needs agreement on who holds it"},
-	{"transactions", "txn", "a transaction needs agreement on the order of writes"},
 	{"acl", "acl/ agent/token/", "hearsay has policies, roles and tokens only: no login, and the tokens of an agent are in its files"},
 	{
 		"connect", "connect/ agent/connect/ health/connect/ health/ingress/ catalog/connect/ catalog/gateway-services/ config config/ discovery-chain/ internal/",
@@ -158,8 +161,15 @@ var lacking = []struct{ feature, paths, reason string }{
 }
 
 // unsupported refuses requests for such features, and says why.
-func unsupported(w http.ResponseWriter, r *http.Request) error {
+func (s *Server) unsupported(w http.ResponseWriter, r *http.Request) error {
 	path := strings.TrimPrefix(r.URL.Path, consulPath)
+	switch {
+	case s.cfg.Locks != nil:
+	case strings.HasPrefix(path+"/", "session/"):
+		return withNote(lacks(w, "sessions", "a lock needs agreement on who holds it"), etcdAdvice)
+	case path == "txn":
+		return withNote(lacks(w, "transactions", "a transaction needs agreement on the order of writes"), etcdAdvice)
+	}
 	for _, l := range lacking {
 		for p := range strings.FieldsSeq(l.paths) {
 			if path == strings.TrimSuffix(p, "/") || strings.HasSuffix(p, "/") && strings.HasPrefix(path, p) {
@@ -178,12 +188,12 @@ func lacks(w http.ResponseWriter, feature, reason string) error {
 func noMesh(w http.ResponseWriter) error { return lacks(w, "connect", meshReason) }
 
 // undecided refuses writes with cas, acquire or release: of several such writes only one may
-// succeed, which takes agreement.
-func undecided(w http.ResponseWriter, q url.Values) error {
+// succeed, which takes agreement. The advice is added to the error.
+func undecided(w http.ResponseWriter, q url.Values, advice string) error {
 	for _, name := range []string{"cas", "acquire", "release"} {
 		if q.Has(name) {
 			w.Header().Set(unsupportedHeader, name)
-			return refuse(http.StatusNotImplemented, api.ReasonNeedsConsensus, name+": "+hearsay.ErrConsensus.Error())
+			return refuse(http.StatusNotImplemented, api.ReasonNeedsConsensus, name+": "+hearsay.ErrConsensus.Error()+advice)
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
 	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 )
 
@@ -105,5 +106,21 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"PUT", api.ACLPath + "token/{id}/clone", rules.on(rules.cloneToken), aclWrite, guardedFacts, "Create a token with the rights of another one", "", struct{ Description string }{}, api.ACLToken{}},
 		{"PUT", api.ACLPath + "token/{id}", rules.on(with(rules.body, rules.updateToken)), aclWrite, guardedFacts, "Replace the description and the rights of a token", "", api.ACLToken{}, api.ACLToken{}},
 		{"DELETE", api.ACLPath + "token/{id}", rules.on(rules.revoke(acl.TokenKey)), aclWrite, changedFacts, "Revoke a token", "", nil, true},
+	}
+}
+
+// etcdEndpoints returns the endpoints of Consul's interface that only an agent with an etcd serves.
+func (s *Server) etcdEndpoints() []endpoint {
+	const v1, params = consulPath, "index wait consistent pretty"
+	sessions, kv := &consulSessions{s.backend}, etcdKV{s.backend}
+	writable, readable := byHandler("session:write on the session's node"), byHandler("lists what has session:read")
+	return []endpoint{
+		{"PUT", v1 + "session/create", withOptionalBody(withConsulBody(s.backend, sessions.create)), writable, inEtcd, "Create a session; needs etcd", "", locks.SessionRequest{}, createdSession{}},
+		{"PUT", v1 + "session/renew/{id}", sessions.renew, writable, inEtcd, "Restart the TTL of a session; needs etcd", "", nil, []locks.Session{}},
+		{"PUT", v1 + "session/destroy/{id}", sessions.destroy, writable, inEtcd, "End a session and free its locks; needs etcd", "", nil, true},
+		{"GET", v1 + "session/info/{id}", sessions.list, readable, inEtcd, "One session, as a list; needs etcd", params, nil, []locks.Session{}},
+		{"GET", v1 + "session/node/{node}", sessions.list, readable, inEtcd, "The sessions of a node; needs etcd", params, nil, []locks.Session{}},
+		{"GET", v1 + "session/list", sessions.list, readable, inEtcd, "All sessions; needs etcd", params, nil, []locks.Session{}},
+		{"PUT", v1 + "txn", withSizeText(withConsulBody(s.backend, kv.transact)), byHandler("key:read or key:write for each operation"), inEtcd, "Apply operations on keys atomically; needs etcd", "pretty", []txnOp{}, txnResponse{}},
 	}
 }

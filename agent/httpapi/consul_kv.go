@@ -37,8 +37,8 @@ func (h *consulKV) endpoints() []endpoint {
 	const path = api.KVPath + "{key}"
 	return []endpoint{
 		{"GET", path, h.read, byHandler("key:read; a list has what has key:read"), someFacts, "A key, or all that begin with it", "index wait max_stale consistent recurse keys separator raw pretty", nil, []api.KVPair{}},
-		{"PUT", path, h.write, onPath(acl.Key, acl.Write, "key"), newFact, "Write the body as the value of a key", "flags ttl lease copies wait", anyBytes, true},
-		{"DELETE", path, h.delete, byHandler("key:write; with recurse on all below"), changedFacts, "Delete a key, or all that begin with it", "recurse copies wait", nil, true},
+		{"PUT", path, h.write, onPath(acl.Key, acl.Write, "key"), newFact, "Write the body as the value of a key", "flags ttl lease copies wait cas acquire release", anyBytes, true},
+		{"DELETE", path, h.delete, byHandler("key:write; with recurse on all below"), changedFacts, "Delete a key, or all that begin with it", "recurse copies wait cas", nil, true},
 	}
 }
 
@@ -51,6 +51,9 @@ func (s *Server) serveKV(w http.ResponseWriter, r *http.Request) error {
 			if r.Method == http.MethodDelete && r.URL.Query().Has("recurse") {
 				e = new(*e)
 				e.from = searchedFacts
+			}
+			if s.cfg.Locks != nil {
+				e = etcdKV{s.backend}.divert(e, r)
 			}
 			return s.handle(e, w, r)
 		}
@@ -272,7 +275,7 @@ const kvWarning = "if several nodes write a key at the same time, the latest wri
 func (h *consulKV) write(w http.ResponseWriter, r *http.Request) error {
 	key := r.PathValue("key")
 	q := r.URL.Query()
-	if err := undecided(w, q); err != nil {
+	if err := undecided(w, q, etcdAdvice); err != nil {
 		return err
 	}
 	switch {
@@ -339,7 +342,7 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 	if err := callerOf(r).needAccess(acl.Access{Resource: acl.Key, Level: acl.Write, Name: key, Below: q.Has("recurse")}); err != nil {
 		return err
 	}
-	if err := undecided(w, q); err != nil {
+	if err := undecided(w, q, etcdAdvice); err != nil {
 		return err
 	}
 	g, err := h.goalOf(q)
@@ -350,7 +353,7 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 	facts, written := h.facts(r.Context()), dots{}
 	switch {
 	case h.readsOtherKey(r):
-		return refuse(http.StatusBadRequest, api.ReasonBadKey, "nothing was deleted: the key exists only without the leading or doubled slash")
+		return errDeletesOtherKey
 	case q.Has("recurse"):
 		written, err = h.writesDuring(r.Context(), g, func() error {
 			h.deferDeletion(w, r, deferred.Deletion{Prefix: []byte(key)})
@@ -378,13 +381,22 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 // readsOtherKey reports whether a read of the same URL would be redirected, and then find something. A write or
 // a deletion must not succeed and leave that. Nor may it follow: "//?recurse" would be the whole store.
 func (h *consulKV) readsOtherKey(r *http.Request) bool {
-	if !strings.Contains(r.URL.EscapedPath(), "//") {
+	if !hasStraySlash(r) {
 		return false
 	}
 	given, now := kvReadOf(r.URL.Query(), r.PathValue("key")), h.facts(r.Context()).Snapshot()
 	if given.finds(callerOf(r), now) {
 		return false
 	}
-	given.key = strings.TrimPrefix(slashes.ReplaceAllString(given.key, "/"), "/")
+	given.key = withoutStraySlashes(given.key)
 	return given.finds(callerOf(r), now)
+}
+
+var errDeletesOtherKey = refuse(http.StatusBadRequest, api.ReasonBadKey, "nothing was deleted: the key exists only without the leading or doubled slash")
+
+// hasStraySlash reports whether the key of a request has a leading or doubled slash that is not escaped.
+func hasStraySlash(r *http.Request) bool { return strings.Contains(r.URL.EscapedPath(), "//") }
+
+func withoutStraySlashes(key string) string {
+	return strings.TrimPrefix(slashes.ReplaceAllString(key, "/"), "/")
 }

@@ -22,6 +22,7 @@
 //	/v1/hearsay/members    hearsay_members.go    also discovery, rtt, join, leave and retire
 //	/v1/hearsay/lag        hearsay_facts.go      also watch and conflicts
 //	/v1/health/            consul_catalog.go     also /v1/catalog/
+//	/v1/kv/                consul_kv.go          consul_kv_etcd.go for the keys in etcd
 //	/healthz, /readyz      hearsay_self.go
 //	/metrics, /ui/, …      routes.go
 //

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -20,7 +22,27 @@ import (
 // is known.
 func (b *backend) facts(ctx context.Context) hearsay.Facts {
 	b.awaitFacts(ctx)
+	if inEtcd := b.cfg.Locks.Prefixes(); inEtcd != nil { // a prefix hides the gossiped keys below it
+		return view.WithoutKeys(b.node.Facts(""), func(key string) bool { return inEtcd.Cover(key) || isExternal(b.node, key) })
+	}
 	return userFacts(b.node, "")
+}
+
+// gossipOnly is for the endpoints that do not serve keys in etcd, where what names the result. It refuses a prefix
+// whose keys are all in etcd, and adds a warning if some of them are.
+func (b *backend) gossipOnly(w http.ResponseWriter, what, prefix string) error {
+	if b.cfg.Locks.Prefixes().Cover(prefix) {
+		return refuse(http.StatusBadRequest, api.ReasonBadKey, quote(prefix)+" is stored in etcd, and "+what+" covers only gossiped keys; "+
+			"use hearsay kv list, or a client of /v1/kv/ such as consul kv export or consul watch")
+	}
+	b.warnOfEtcd(w, what, prefix)
+	return nil
+}
+
+func (b *backend) warnOfEtcd(w http.ResponseWriter, what, prefix string) {
+	if below := b.cfg.Locks.Prefixes().Below(prefix); below != nil {
+		addProblem(w, what+" leaves out the keys below "+quote(below.String())+", which are stored in etcd")
+	}
 }
 
 // awaitFacts returns when the shared facts can be read, or ctx ends.

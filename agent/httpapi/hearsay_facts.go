@@ -29,6 +29,11 @@ func (h *hearsayFacts) watch(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
+	if !q.Has("key") || h.cfg.Locks.Prefixes().Cover(start) {
+		if err := h.gossipOnly(w, "the watch", start); err != nil {
+			return err
+		}
+	}
 	begin := h.holdStream(w)
 	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		if !begin(ctx, func() bool { return listsAny(watch(ctx, start), r) }) {

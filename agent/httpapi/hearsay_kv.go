@@ -19,6 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/ignored"
+	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
 	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
@@ -35,6 +36,9 @@ type hearsayKV struct{ *backend }
 // exportAll writes all shared facts of one moment whose keys begin with ?prefix=, one a line.
 func (h *hearsayKV) exportAll(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
+	if err := h.gossipOnly(w, "the export", q.Get("prefix")); err != nil {
+		return err
+	}
 	w.Header().Set("Content-Type", "application/json")
 	if r.Method == http.MethodHead {
 		return nil
@@ -66,7 +70,7 @@ func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	h.awaitFacts(r.Context()) // needed to count the keys that already have the imported value
-	in := intake{ctx: r.Context(), node: h.node, caller: callerOf(r), prefix: q.Get("prefix"), facts: userFacts(h.node, q.Get("prefix"))}
+	in := intake{ctx: r.Context(), node: h.node, etcd: h.cfg.Locks, caller: callerOf(r), prefix: q.Get("prefix"), facts: userFacts(h.node, q.Get("prefix"))}
 	if in.prefix != "" {
 		in.prefix = strings.TrimSuffix(in.prefix, "/") + "/" // as facts has it
 	}
@@ -97,13 +101,15 @@ const (
 type intake struct {
 	ctx    context.Context
 	node   Node
+	etcd   *locks.Store // may be nil
 	caller *caller
 	prefix string // what facts puts before each key
 	facts  hearsay.Facts
-	batch  []hearsay.FactWrite
-	lines  []int // in which the entries of batch begin
-	line   int   // of the entry at which the import is, or has failed; 0 outside of entries
-	bytes  int   // in batch
+	batch  []hearsay.FactWrite // for one store, so that entries are written in their order
+	toEtcd bool                // that store is etcd
+	lines  []int               // in which the entries of batch begin
+	line   int                 // of the entry at which the import is, or has failed; 0 outside of entries
+	bytes  int                 // in batch
 	report api.ImportReport
 
 	ignored ignored.Names
@@ -205,6 +211,20 @@ func (in *intake) add(e *api.KVEntry) error {
 		in.report.Expired++
 		return nil
 	}
+	if toEtcd := in.etcd.Prefixes().Cover(in.prefix + e.Key); toEtcd != in.toEtcd {
+		if err := in.flush(); err != nil {
+			return err
+		}
+		in.toEtcd = toEtcd
+	}
+	if in.toEtcd {
+		if terms.TTL != 0 {
+			return errExpiryInEtcd
+		}
+		if err := (&locks.Op{Verb: locks.Set, Key: in.prefix + e.Key, Value: e.Value}).Validate(); err != nil {
+			return err
+		}
+	}
 	in.batch = append(in.batch, hearsay.FactWrite{Key: e.Key, Value: string(e.Value), Terms: terms})
 	in.lines = append(in.lines, in.line)
 	if in.bytes += len(e.Key) + len(e.Value); len(in.batch) < intakeEntries && in.bytes < intakeBytes {
@@ -220,7 +240,7 @@ func (in *intake) add(e *api.KVEntry) error {
 func (in *intake) flush() error {
 	defer func() { in.batch, in.lines, in.bytes = in.batch[:0], in.lines[:0], 0 }()
 	for left := in.batch; len(left) > 0; {
-		taken, changed, err := door.Rewriting(in.facts).PutAll(in.ctx, left)
+		taken, changed, err := in.put(left)
 		in.report.Written += changed
 		in.report.Unchanged += taken - changed
 		left = left[taken:]
@@ -237,6 +257,19 @@ func (in *intake) flush() error {
 		}
 	}
 	return nil
+}
+
+// put writes the first entries of a list. It returns how many it has taken, and how many of those had a new value.
+func (in *intake) put(writes []hearsay.FactWrite) (taken, changed int, err error) {
+	if !in.toEtcd {
+		return door.Rewriting(in.facts).PutAll(in.ctx, writes)
+	}
+	var ops []locks.Op
+	for _, w := range writes[:min(len(writes), locks.OpsMax)] {
+		ops = append(ops, locks.Op{Verb: locks.Set, Key: in.prefix + w.Key, Value: []byte(w.Value), Flags: w.Terms.Flags})
+	}
+	out, err := in.etcd.Transact(in.ctx, ops)
+	return len(out.Results), out.Written, err
 }
 
 // refusal returns an error that says how many entries were written, and why the import ended.
@@ -284,6 +317,11 @@ func (h *hearsayKV) keys(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	prefix, search, separator := q.Get("prefix"), strings.ToLower(q.Get("search")), q.Get("separator")
+	if !merged { // etcd has no counters, sets or registers, so that list is complete
+		if err := h.gossipOnly(w, "this list", prefix); err != nil {
+			return err
+		}
+	}
 	out, caller := []api.KVKey{}, callerOf(r)
 	for e := range view.Entries(h.facts(r.Context()).Snapshot(), prefix) {
 		if merged && e.Type == "value" || search != "" && !strings.Contains(strings.ToLower(e.Key), search) || !caller.sees(acl.Key, e.Key) {

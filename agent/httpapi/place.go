@@ -132,7 +132,7 @@ func withShortDatacenter(query string) string {
 
 // placedParts are the fields of Consul's bodies whose objects may name a place themselves. Other
 // objects, such as Meta, have keys that users choose.
-var placedParts = []string{"service", "check", "checks", "failover", "targets"}
+var placedParts = []string{"service", "check", "checks", "failover", "targets", "kv", "servicechecks"}
 
 // checkPlaceInBody refuses a body of Consul's interface that names a place which does not exist. It
 // leaves all other mistakes to the endpoint.

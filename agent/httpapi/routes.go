@@ -23,6 +23,12 @@ func (s *Server) routes() {
 	for i := range consul {
 		s.table.add(&consul[i])
 	}
+	withEtcd := s.etcdEndpoints()
+	if s.cfg.Locks != nil {
+		for i := range withEtcd {
+			s.table.add(&withEtcd[i])
+		}
+	}
 	s.patterns = make(map[string]*endpoint)
 	for _, e := range slices.Concat(own, s.otherEndpoints()) {
 		serve := func(w http.ResponseWriter, r *http.Request) error { return s.handle(&e, w, r) }
@@ -31,7 +37,7 @@ func (s *Server) routes() {
 		s.mux.Handle(pattern, handler(serve))
 	}
 	s.kv = (&consulKV{backend: s.backend}).endpoints()
-	s.openAPI = sync.OnceValue(func() []byte { return describe(slices.Concat(consul, own, s.kv)) })
+	s.openAPI = sync.OnceValue(func() []byte { return describe(slices.Concat(consul, own, s.kv, withEtcd)) })
 }
 
 // otherEndpoints returns those that the OpenAPI document leaves out. Their paths are patterns of

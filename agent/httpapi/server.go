@@ -22,6 +22,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/audit"
 	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
+	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
 	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
@@ -170,6 +171,8 @@ type Config struct {
 	Federation *federation.Federation
 	// Queries has the stored queries. Default: a store for Node and Catalog.
 	Queries *storedquery.Store
+	// Locks has the sessions and the keys that are stored in etcd. If it is nil, requests that need it get status 501.
+	Locks *locks.Store
 
 	connsHere int // for tests: most connections from this host, if it is not the usual number
 }

@@ -32,12 +32,16 @@ type source struct {
 	shares bool
 	// changes is set for a write that depends on what the agent has. It waits as a read does, but is then taken with a warning.
 	changes bool
+	// linearizable is set if the data is always current, whatever the state of gossip.
+	linearizable bool
 }
 
 // The sources.
 var (
 	// ownState is what this agent has or does by itself, such as its services.
 	ownState = source{}
+	// inEtcd is for sessions, and for the keys that are stored in etcd.
+	inEtcd = source{linearizable: true}
 	// ownChecks is the part of that which the agent publishes, and diagnosis may read.
 	ownChecks = source{published: true}
 	// newFact is a write that depends on no earlier one. At an agent with an old key it would reach nobody.

@@ -64,6 +64,8 @@ type Source struct {
 	AuditLost func() uint64
 	// Certificates returns the certificate that expires first in each file for TLS. It may be nil.
 	Certificates func() []Certificate
+	// Etcd returns whether the etcd for locks works, and the requests to it by result. It is nil without an etcd.
+	Etcd func() (up bool, requests map[string]uint64)
 	// Datacenters returns the numbers about other datacenters. It may be nil.
 	Datacenters func() Datacenters
 	Version     string
@@ -313,6 +315,9 @@ func (c collector) Collect(metrics chan<- prometheus.Metric) {
 	p.add(messageBytes, float64(m.BytesRepair), "repair")
 	p.add(messageBytes, float64(m.BytesControl), "control")
 	p.add(messageBytes, float64(m.BytesDirect), "direct")
+	if c.Etcd != nil {
+		c.collectEtcd(p)
+	}
 	if c.Datacenters != nil {
 		new(c.Datacenters()).collect(p)
 	}

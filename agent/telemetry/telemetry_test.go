@@ -62,6 +62,7 @@ func source() Source {
 		Stats: numbers, Saves: func() (uint64, uint64) { return 128, 129 },
 		HTTP:     func() ([6]uint64, int) { return [6]uint64{2: 301, 3: 302, 4: 303, 5: 304}, 305 },
 		Replaced: func() int { return 139 },
+		Etcd:     func() (bool, map[string]uint64) { return true, map[string]uint64{"ok": 951} },
 		Keys:     func() (int, time.Duration) { return 130, 131 * time.Second },
 		Refused: func() map[string]uint64 {
 			return map[string]uint64{"accept_error": 306, "connection": 307, "wait": 308}

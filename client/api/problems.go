@@ -47,6 +47,13 @@ const (
 	ProblemQueryConflict         ProblemCode = "query-conflict"
 )
 
+// The codes for the etcd that stores sessions and locks.
+const (
+	ProblemEtcdFailing        ProblemCode = "etcd-failing"
+	ProblemEtcdSettingsDiffer ProblemCode = "etcd-settings-differ"
+	ProblemEtcdHidesKeys      ProblemCode = "etcd-hides-keys"
+)
+
 // The codes for the host and the process.
 const (
 	ProblemAgentHung            ProblemCode = "agent-hung"

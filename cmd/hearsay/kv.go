@@ -30,7 +30,9 @@ type kvCmd struct {
 func (kvCmd) Help() string {
 	return "If two nodes write the same key concurrently, the write with the later timestamp wins.\n\n" +
 		"There is no compare-and-swap, because gossip does not provide consensus. " +
-		"For compare-and-swap, locks or leader election, use a Raft or Paxos system such as etcd, Consul or ZooKeeper.\n\n" +
+		"For compare-and-swap, locks or leader election, use a Raft or Paxos system such as etcd, Consul or ZooKeeper. " +
+		"An agent with --etcd offers these features through Consul's HTTP API, for the keys below its --etcd-prefixes. " +
+		"The watch, export, backup and restore commands leave those keys out, and say so.\n\n" +
 		"Counters, sets and registers can be written only through the Go API. " +
 		"The get, list and watch commands show them, and backups include them."
 }

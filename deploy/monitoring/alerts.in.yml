@@ -199,12 +199,12 @@ groups:
         expr: |
           hearsay:problem{
             code!~"cut-off|data-stale|partition|members-.*|.*-blocked|large-packets-lost|datacenter-unreachable|last-resort|disk-failing|audit-log-failing",
-            code!~"clock-wrong|member-clock-wrong|twin|key-old|rotation-unfinished|foreign-traffic|certificate-expir(ing|ed)|backup-overdue",
+            code!~"clock-wrong|member-clock-wrong|twin|key-old|rotation-unfinished|foreign-traffic|certificate-expir(ing|ed)|backup-overdue|etcd-.*",
             code!~"join-failing|overloaded|slow|degraded|address-unreachable|facts-differ|initial-sync-stalled|old-release|store-nearly-full|datacenter-mismatch|record-unreadable|query-conflict|key-file-outdated|name-conflict"
           }
           or (hearsay:problem{code="join-failing"} unless on (job, instance) hearsay:problem{code=~"key-missing|key-unconfirmed"})
           or (hearsay:problem{code=~"overloaded|slow|degraded|address-unreachable|facts-differ|initial-sync-stalled"} unless on (job, instance) hearsay:explained)
-          or group by (job, cluster_id, dc, code, severity) (hearsay:problem{code=~"old-release|store-nearly-full|datacenter-mismatch|record-unreadable|query-conflict"})
+          or group by (job, cluster_id, dc, code, severity) (hearsay:problem{code=~"old-release|store-nearly-full|datacenter-mismatch|record-unreadable|query-conflict|etcd-hides-keys"})
           or count by (job, cluster_id, dc, code, severity) (hearsay:problem{code="key-file-outdated"}) > 1
           or (hearsay:problem{code="key-file-outdated"} and on (cluster_id, dc) count by (cluster_id, dc) (hearsay:problem{code="key-file-outdated"}) == 1)
           or group by (job, cluster_id, dc, code, severity, member) (hearsay:problem{code="name-conflict"})
@@ -232,6 +232,19 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the regular backup of the cluster has not been written"
+      - alert: HearsayEtcdFailing
+        expr: count by (job, cluster_id, dc) (hearsay:problem{code="etcd-failing"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "agents that cannot use etcd for sessions and locks: {{ $value }}"
+      # Settings also differ during a rolling restart that changes them.
+      - alert: HearsayEtcdSettingsDiffer
+        expr: group by (job, cluster_id, dc) (hearsay:problem{code="etcd-settings-differ"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "agents have different etcd settings, so two clients may hold the same lock"
       - alert: HearsayClockWrong
         expr: (hearsay_clock_ahead_seconds != 0) * on (job, instance) group_left (cluster_id, dc, member) hearsay:agent
         for: 5m

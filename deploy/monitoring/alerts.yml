@@ -204,12 +204,12 @@ groups:
         expr: |
           ((hearsay_problem{
             code!~"cut-off|data-stale|partition|members-.*|.*-blocked|large-packets-lost|datacenter-unreachable|last-resort|disk-failing|audit-log-failing",
-            code!~"clock-wrong|member-clock-wrong|twin|key-old|rotation-unfinished|foreign-traffic|certificate-expir(ing|ed)|backup-overdue",
+            code!~"clock-wrong|member-clock-wrong|twin|key-old|rotation-unfinished|foreign-traffic|certificate-expir(ing|ed)|backup-overdue|etcd-.*",
             code!~"join-failing|overloaded|slow|degraded|address-unreachable|facts-differ|initial-sync-stalled|old-release|store-nearly-full|datacenter-mismatch|record-unreadable|query-conflict|key-file-outdated|name-conflict"
           } > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))
           or (((hearsay_problem{code="join-failing"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)) unless on (job, instance) ((hearsay_problem{code=~"key-missing|key-unconfirmed"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)))
           or (((hearsay_problem{code=~"overloaded|slow|degraded|address-unreachable|facts-differ|initial-sync-stalled"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)) unless on (job, instance) ((hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0) or ((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0)) or (hearsay:agent and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code!~"members-.*"} * on (job, instance) group_left (cluster_id, dc) topk by (job, instance) (1, hearsay:agent) ))) or (hearsay:agent and on (cluster_id, dc) ((group by (job, cluster_id, dc) ((clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) and on (job, instance) hearsay_partition_suspected > 0)) or count by (job, cluster_id, dc) (((((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (cluster_id, dc, member) (group by (job, cluster_id, dc, member) ( hearsay_member_problem{code=~"members-.*"} * on (job, instance) group_left (cluster_id, dc) (clamp_max((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) == on (cluster_id, dc) group_left max by (cluster_id, dc) ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0)), 1)) ))) or ((topk by (job, instance) (1, hearsay:agent) * on (job, instance) group_left hearsay_members{state="alive"} unless on (job, instance) hearsay_problem{code="agent-hung"} > 0) and on (job, instance) hearsay_deaf_seconds > 0)) unless (hearsay:agent and on (job, instance) hearsay_problem{code=~"agent-hung|key-missing|key-unconfirmed|join-failing"} > 0))) > 1))))
-          or group by (job, cluster_id, dc, code, severity) (((hearsay_problem{code=~"old-release|store-nearly-full|datacenter-mismatch|record-unreadable|query-conflict"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)))
+          or group by (job, cluster_id, dc, code, severity) (((hearsay_problem{code=~"old-release|store-nearly-full|datacenter-mismatch|record-unreadable|query-conflict|etcd-hides-keys"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)))
           or count by (job, cluster_id, dc, code, severity) (((hearsay_problem{code="key-file-outdated"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))) > 1
           or (((hearsay_problem{code="key-file-outdated"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)) and on (cluster_id, dc) count by (cluster_id, dc) (((hearsay_problem{code="key-file-outdated"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent))) == 1)
           or group by (job, cluster_id, dc, code, severity, member) (((hearsay_problem{code="name-conflict"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)))
@@ -238,6 +238,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the regular backup of the cluster has not been written"
+      - alert: HearsayEtcdFailing
+        expr: |
+          count by (job, cluster_id, dc) (((hearsay_problem{code="etcd-failing"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)))
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "agents that cannot use etcd for sessions and locks: {{ $value }}"
+      # Settings also differ during a rolling restart that changes them.
+      - alert: HearsayEtcdSettingsDiffer
+        expr: |
+          group by (job, cluster_id, dc) (((hearsay_problem{code="etcd-settings-differ"} > 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)))
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "agents have different etcd settings, so two clients may hold the same lock"
       - alert: HearsayClockWrong
         expr: |
           (hearsay_clock_ahead_seconds != 0) * on (job, instance) group_left (cluster_id, dc, member) topk by (job, instance) (1, hearsay:agent)

@@ -91,6 +91,8 @@ var faults = []fault{
 	{"old data", "c hearsay_data_age_seconds 60\nc hearsay_shared_facts_missing 3", []string{"HearsayDataStale c"}},
 	{"a full disk", `c hearsay_problem{code="disk-failing",severity="critical"} 1`, []string{"HearsayDiskFailing c"}},
 	{"backups have stopped", `abcde hearsay_problem{code="backup-overdue",severity="warning"} 1`, []string{"HearsayBackupStopped"}},
+	{"etcd is down", `abcde hearsay_problem{code="etcd-failing",severity="critical"} 1`, []string{"HearsayEtcdFailing"}},
+	{"an agent has another etcd", `abcde hearsay_problem{code="etcd-settings-differ",severity="critical"} 1`, []string{"HearsayEtcdSettingsDiffer"}},
 	{"a wrong clock", `
 		c hearsay_clock_ahead_seconds -7
 		c hearsay_problem{code="clock-wrong",severity="warning"} 1

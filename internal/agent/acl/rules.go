@@ -21,7 +21,7 @@ const (
 	Agent
 	Event
 	Query
-	Session // accepted in rules; no request needs it
+	Session
 	ACL
 	Operator
 	Keyring

@@ -19,6 +19,8 @@ type Options struct {
 	DryRun, KeepOthers, Unrevoke bool
 	// Step, unless it is nil, is called for each entry that is compared or written.
 	Step func()
+	// Skip, unless it is nil, selects the keys that are neither restored nor deleted.
+	Skip func(key string) bool
 }
 
 // Restore makes the facts and records of a node equal to a backup, which it uses up.
@@ -33,6 +35,10 @@ func Restore(ctx context.Context, node records.Node, b *api.Backup, o Options, n
 		return p.Apply(ctx, f, now)
 	}
 	facts := node.Facts("")
+	if o.Skip != nil {
+		facts = view.WithoutKeys(facts, o.Skip)
+		b.Entries = slices.DeleteFunc(b.Entries, func(e api.BackupEntry) bool { return o.Skip(string(e.Key)) })
+	}
 	plan := NewPlan(facts.Snapshot(), b.Entries, now(), func(string) bool { return o.KeepOthers }, o.Step)
 	report := plan.Report
 	report.Time = b.Time

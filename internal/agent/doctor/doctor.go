@@ -53,6 +53,8 @@ type Doctor struct {
 	Ended    func() []api.EndedProblem    // may be nil
 	// Recheck returns why the next start of this agent would fail. It may be nil.
 	Recheck func() error
+	// Probe runs beside the trials, and brings Problems up to date. It may be nil.
+	Probe func(context.Context)
 }
 
 // Diagnose makes the trials, and returns their findings with the problems that agents report. It
@@ -64,10 +66,13 @@ func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 	sample := drawSample(members, d.Problems(), rand.Shuffle)
 	var seeds []api.Finding
 	var triedSeeds, seedNotes []string
-	var both sync.WaitGroup
-	both.Go(func() { seeds, triedSeeds, seedNotes = d.trySeeds(bounded, members) })
+	var others sync.WaitGroup
+	others.Go(func() { seeds, triedSeeds, seedNotes = d.trySeeds(bounded, members) })
+	if d.Probe != nil {
+		others.Go(func() { d.Probe(bounded) })
+	}
 	reports := d.collect(bounded, sample)
-	both.Wait()
+	others.Wait()
 	if err := ctx.Err(); err != nil {
 		return api.Diagnosis{}, err
 	}

@@ -20,7 +20,7 @@ type Kind struct {
 	// common is set if every agent of the cluster finds the same. Such problems are not published,
 	// since a thousand agents would tell each other what they know already.
 	common bool
-	// ofLoad is set if an overload makes many agents find it at the same moment; see [Publisher.Spread].
+	// ofLoad is set if an overload, or another shared cause, makes many agents find it at the same moment; see [Publisher.Spread].
 	ofLoad bool
 	rule   func(*Sight) finding
 }
@@ -56,6 +56,8 @@ var Kinds = []Kind{
 	{Code: api.ProblemPartition, Severity: critical, patience: brief, common: true, rule: partition},
 	{Code: api.ProblemDataStale, Severity: critical, patience: brief, rule: dataStale},
 	{Code: api.ProblemDatacenterUnreachable, Severity: critical, patience: startup, common: true, rule: datacenterUnreachable},
+	{Code: api.ProblemEtcdFailing, Severity: critical, ofLoad: true, rule: func(s *Sight) finding { return finding{cause: s.Etcd.Failure} }},
+	{Code: api.ProblemEtcdSettingsDiffer, Severity: critical, patience: brief, ofLoad: true, rule: etcdSettingsDiffer},
 	{Code: api.ProblemCertificateExpired, Severity: critical, rule: certificateExpired},
 	{Code: api.ProblemTokenInvalid, Severity: critical, patience: brief, rule: func(s *Sight) finding { return finding{cause: s.TokenFailure} }},
 	{Code: api.ProblemReplicationFailing, Severity: critical, patience: startup, rule: replicationFailing},
@@ -78,6 +80,7 @@ var Kinds = []Kind{
 	{Code: api.ProblemRecordUnreadable, Severity: warning, patience: brief, common: true, rule: recordUnreadable},
 	{Code: api.ProblemQueryConflict, Severity: warning, patience: brief, common: true, rule: queryConflict},
 	{Code: api.ProblemStoreNearlyFull, Severity: warning, rule: storeNearlyFull},
+	{Code: api.ProblemEtcdHidesKeys, Severity: warning, ofLoad: true, rule: etcdHidesKeys},
 	{Code: api.ProblemFactsDiffer, Severity: warning, rule: writesUnsent},
 	{Code: api.ProblemLogHung, Severity: warning, patience: hang.Limit, rule: func(s *Sight) finding { return hung(s.Busy.Log) }},
 	{Code: api.ProblemServiceFiles, Severity: warning, patience: brief, rule: func(s *Sight) finding { return finding{cause: s.FilesFailure} }},

@@ -301,6 +301,14 @@ func storeNearlyFull(s *Sight) finding {
 	return foundIf(s.PercentFull >= nearlyFull, "the KV store, or the share of it that one agent may write, is %d %% full", s.PercentFull)
 }
 
+func etcdSettingsDiffer(s *Sight) finding {
+	return foundIf(len(s.Etcd.Differing) > 0, "agents disagree about which keys are in which etcd: %s", listed(s.Etcd.Differing))
+}
+
+func etcdHidesKeys(s *Sight) finding {
+	return foundIf(len(s.Etcd.Hiding) > 0, "etcd-prefixes hides gossiped keys below %s", listed(s.Etcd.Hiding))
+}
+
 // backupOverdue leaves out an agent with old data, which may have missed the news of the last backup.
 func backupOverdue(s *Sight) finding {
 	if s.BackupDue.IsZero() || s.Now.Before(s.BackupDue) || s.Loading != nil || s.Freshness.Age > 0 {

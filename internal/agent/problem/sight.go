@@ -48,6 +48,8 @@ type Sight struct {
 	// LastResort is how many instances are offered since no instance of their service passes.
 	LastResort int
 
+	Etcd Etcd
+
 	// BackupDue is by when the next backup should have been written.
 	BackupDue time.Time
 
@@ -95,6 +97,13 @@ type Federation struct {
 	LinkFaults  map[string][]string // the faulty links of this gateway, by datacenter
 	Primary     string              // the name of the primary datacenter
 	CopyFailure string              // why this gateway does not copy policies and tokens from the primary
+}
+
+// Etcd is what an agent observes of the store for locks.
+type Etcd struct {
+	Failure   string   // why requests to etcd fail
+	Differing []string // for each live member with other settings, its name and the difference
+	Hiding    []string // the prefixes below which there are gossiped keys
 }
 
 // Busy has the oldest operation that is under way on each resource; zero if there is none.

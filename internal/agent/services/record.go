@@ -31,6 +31,8 @@ const (
 	DatacenterKey = Prefix + "datacenter"
 	// GatewayKey is where a gateway publishes its links to other datacenters.
 	GatewayKey = Prefix + "gateway"
+	// EtcdKey is where an agent publishes which keys it stores in which etcd, if it has that setting.
+	EtcdKey = Prefix + "etcd"
 
 	// namesakesKey is where an agent publishes the IDs of the live members that have its name, if there are any.
 	namesakesKey = Prefix + "namesakes"
@@ -72,7 +74,7 @@ func keyOf(prefix string, bucket int) string { return prefix + strconv.Itoa(buck
 func OwnsKey(key string) bool {
 	_, _, ours := parseKey(key)
 	return ours || key == VersionKey || key == DNSKey || key == aclKey || key == rolesKey || key == DatacenterKey || key == GatewayKey ||
-		key == namesakesKey
+		key == EtcdKey || key == namesakesKey
 }
 
 // parseKey splits a key of the catalogue.

@@ -222,6 +222,36 @@ type Values struct {
 	// Default: the members that are alive
 	KVCopies string `name:"kv-copies" placeholder:"N" check:"copies" is:"number" help:"Number of members, or 'all', that must store a KV write before the agent responds; with 1, it responds immediately (default: wait up to about 1s for the live members)."`
 
+	// client URLs of the members of an etcd, from which the agent serves [sessions, locks and
+	// transactions](http.md#sessions-locks-and-transactions). The agent uses the first member until it fails
+	Etcd []string `name:"etcd" placeholder:"URL" help:"Client URLs of an etcd from which to serve sessions, locks, check-and-set and transactions."`
+
+	// keys that begin with one of these prefixes, such as `locks/`, are stored in etcd instead of being gossiped. `etcd` requires this
+	// setting, and all agents that use etcd need the same prefixes
+	EtcdPrefixes []string `name:"etcd-prefixes" placeholder:"PREFIX" help:"Prefixes of the keys that are stored in etcd, such as locks/."`
+
+	// prefix of everything that the agent stores in etcd. Clusters that share an etcd need different roots
+	// Default: `hearsay/`
+	EtcdRoot string `name:"etcd-root" placeholder:"PREFIX" help:"Prefix of everything that the agent stores in etcd (default hearsay/)."`
+
+	// file containing the CAs that verify etcd's members
+	// Default: the system's CAs
+	EtcdCA string `name:"etcd-ca" placeholder:"FILE" is:"input" help:"CA certificates that verify etcd's members (default: the system's CAs)."`
+
+	// file containing the client certificate for etcd. If etcd has authentication enabled, the certificate must have no common name,
+	// and the agent needs `etcd-user`
+	EtcdCert string `name:"etcd-cert" placeholder:"FILE" is:"input" help:"Client certificate for etcd."`
+
+	// file containing the private key for `etcd-cert`
+	// Default: read from `etcd-cert`
+	EtcdKey string `name:"etcd-key" placeholder:"FILE" is:"input" help:"Private key for --etcd-cert."`
+
+	// user as whom the agent logs in to etcd. The user needs the permission `readwrite` on the prefix `etcd-root`
+	EtcdUser string `name:"etcd-user" placeholder:"NAME" help:"User as whom the agent logs in to etcd."`
+
+	// file whose first line is the password of `etcd-user`. The agent reads the file again for each login
+	EtcdPasswordFile string `name:"etcd-password-file" placeholder:"FILE" is:"input" help:"File containing the password of --etcd-user."`
+
 	LeaveTimeout time.Duration `name:"leave-timeout" default:"5s" check:"positive" help:"How long the agent may take to leave the cluster when it stops."`
 
 	// time after which [a dead member is removed](membership.md#hosts-that-do-not-return) from the cluster; at least `5m`

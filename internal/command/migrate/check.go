@@ -28,6 +28,8 @@ type Report struct {
 	Blocks     []string `json:"blocks"`
 	// Unchecked is what could not be read, and so may hide more that blocks the move.
 	Unchecked []string `json:"unchecked"`
+	// EtcdPrefixes is the proposed setting etcd-prefixes. It covers the keys that are known to need consensus.
+	EtcdPrefixes []string `json:"etcd_prefixes,omitempty"`
 	// Settings is a configuration file for hearsay agent on this host.
 	Settings string `json:"settings"`
 	// DefaultToken is the secret for the file that Settings names, if Consul's agent has a default token.
@@ -77,7 +79,7 @@ func Check(ctx context.Context, from *Consul, o Options) (*Report, error) {
 	s.consensus(ctx)
 	s.programs(ctx)
 	s.access(ctx)
-	s.Settings = s.settings(ctx, folder)
+	s.Settings = s.settings(ctx, folder) + s.etcdSettings()
 	s.watches(folder)
 	return &s.Report, ctx.Err()
 }
@@ -182,7 +184,7 @@ func (s *survey) catalog(ctx context.Context) {
 	addAny(&s.Works, "Services of the datacenter", slices.Collect(maps.Keys(names)), "Clients find them under the same names, over HTTP and DNS.")
 	addAny(&s.Works, "External nodes", external, "hearsay migrate nodes copies them.")
 	if slices.ContainsFunc(external, func(node string) bool { return len(c.checks[node]) > 0 }) {
-		add(&s.Differs, "Checks of external nodes keep the status that is copied. consul-esm needs sessions, and cannot update them: move them to a file of an agent.")
+		add(&s.Differs, "Checks of external nodes keep the status that is copied. consul-esm needs transactions on the catalog, and cannot update them: move them to a file of an agent.")
 	}
 	addAny(&s.Differs, "Nodes that need another name", misnamed, "A name has up to 128 of A-Z a-z 0-9 . _ -.")
 	addAny(&s.Blocks, "Instances in the service mesh", mesh, "hearsay has no mesh.")
@@ -200,7 +202,7 @@ func (s *survey) keys(ctx context.Context) {
 	}
 	if fit := len(keys) - len(unfit); fit > 0 {
 		add(&s.Works, "Keys (%d). hearsay kv import copies them.", fit)
-		add(&s.Differs, "Of two writes to a key the later one wins. Requests with cas get status 501, and clients with a 32-bit ModifyIndex fail, such as Micronaut's; this command cannot see them all.")
+		add(&s.Differs, "Of two writes to a key the later one wins. Requests with cas get status 501 outside etcd-prefixes, and clients with a 32-bit ModifyIndex fail, such as Micronaut's; this command cannot see them all.")
 	}
 	addAny(&s.Blocks, "Keys above 512 bytes or with a zero byte", unfit, "hearsay kv import leaves them out: rename them.")
 }
@@ -216,7 +218,7 @@ func (s *survey) consensus(ctx context.Context) {
 	}
 	plainly := func(n named) string { return cmp.Or(n.Name, n.ID) }
 	addAny(&s.Blocks, "Sessions in use", list("session/list", func(n named) string { return fmt.Sprintf("%q on %s", plainly(n), n.Node) }),
-		"hearsay has no locks: move their owners to another store, or keep Consul for them.")
+		"hearsay serves sessions only from an etcd: set etcd and etcd-prefixes, or move their owners to another store.")
 	addAny(&s.Blocks, "Intentions of the service mesh", list("connect/intentions", func(n named) string { return n.SourceName + " -> " + n.DestinationName }),
 		"hearsay has no mesh.")
 	addAny(&s.Blocks, "Peered clusters", list("peerings", plainly), "hearsay has no peering: connect them as datacenters, by gateways.")
@@ -290,7 +292,7 @@ func (s *survey) programs(ctx context.Context) {
 	for _, k := range keys {
 		written[k.ModifyIndex]++
 	}
-	var locked, compared, together []string
+	var locked, compared, together, all []string
 	for _, k := range keys {
 		switch program := casProgram(&k); {
 		case k.LockIndex > 0: // it has been acquired
@@ -299,12 +301,16 @@ func (s *survey) programs(ctx context.Context) {
 			compared = append(compared, fmt.Sprintf("%.60q (%s)", k.Key, program))
 		case written[k.ModifyIndex] > 1: // only the keys of one transaction share it
 			together = append(together, fmt.Sprintf("%.60q", k.Key))
+		default:
+			continue
 		}
+		all = append(all, k.Key)
 	}
-	const advice = "Move their writers to another store, or keep Consul for them. Delete the keys that are no longer used."
+	const advice = "Store them in an etcd with the settings etcd and etcd-prefixes, or move their writers to another store. Delete the keys that are no longer used."
 	addAny(&s.Blocks, "Keys that have been locked", locked, advice)
 	addAny(&s.Blocks, "Keys that are written by compare-and-set", compared, advice)
-	addAny(&s.Blocks, "Keys that were last written in a transaction", together, "hearsay has none: have their writers put one key at a time.")
+	addAny(&s.Blocks, "Keys that were last written in a transaction", together, "Transactions need the settings etcd and etcd-prefixes. Otherwise, have their writers put one key at a time.")
+	s.proposePrefixes(all)
 
 	if s.self.Config.Server { // these concern the whole datacenter, so not every host repeats them
 		add(&s.Differs, "No agent is a server: tools for Raft, snapshots and Consul's web UI get status 501, and Datadog's check needs single_node_install on one host.")

@@ -22,6 +22,7 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 	const search = h("input", { type: "search", "aria-label": "Find keys", placeholder: folder ? `Search keys below ${folder}` : "Search all keys" });
 	const keys = h("ul", { class: "rows" });
 	const note = h("p", { class: "empty", role: "status" }, "Loading");
+	const warning = h("p", { class: "quiet", hidden: true });
 	const spread = h("p", { class: "quiet" });
 	const details = h("div", { "aria-live": "polite" }, h("p", { class: "empty" }, "Choose a key to see its value."));
 	/** @type {Change | undefined} */
@@ -36,7 +37,7 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 		h("div", { class: "head" }, h("h1", {}, "KV store"), spread, h("button", { type: "button", class: "aside", name: "create", onclick: () => createKey(folder) }, "New key")),
 		h("nav", { class: "path", "aria-label": "Folders" }, ...crumbs(folder)),
 		h("div", { class: `columns ${chosen && "chosen"}` },
-			h("section", { class: "panel" }, h("label", { class: "search" }, search), keys, note), h("section", { class: "panel value" }, details, actions)),
+			h("section", { class: "panel" }, h("label", { class: "search" }, search), keys, note, warning), h("section", { class: "panel value" }, details, actions)),
 		conflicts);
 	cluster.watch("pulse", signal, () => {
 		const lag = cluster.pulse?.lag;
@@ -64,11 +65,15 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 	const showKeys = async () => {
 		const wanted = search.value;
 		const query = new URLSearchParams({ prefix: folder, limit: String(shownMax + 1), ...wanted ? { search: wanted } : { separator: "/" } });
+		const response = await ask(`/v1/hearsay/kv/keys?${query}`, signal);
 		/** @type {Key[]} */
-		const found = await get(`/v1/hearsay/kv/keys?${query}`, signal);
+		const found = await response.json();
 		if (wanted !== search.value) { // a newer request is under way
 			return;
 		}
+		const problem = response.headers.get("X-Hearsay-Problem");
+		warning.hidden = !problem;
+		warning.textContent = problem ? `Note: ${problem}.` : "";
 		note.textContent = found.length > shownMax ? "More keys are not shown. Search to narrow the list."
 			: found.length > 0 ? "" : wanted ? "No matching keys." : "There are no keys here.";
 		list(keys, found.slice(0, shownMax), (k) => k.key, (k) => [h("a", { href: k.types ? keyLink(k.key) : folderLink(k.key), "aria-current": k.key === chosen && "true" },

@@ -1,0 +1,70 @@
+package httpapi
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
+)
+
+// consulSessions serves Consul's sessions from etcd.
+type consulSessions struct{ *backend }
+
+type createdSession struct{ ID string }
+
+func sessionPermit(r *http.Request) locks.Permit {
+	return func(node string) error { return callerOf(r).need(acl.Session, acl.Write, node) }
+}
+
+// withOptionalBody wraps a handler, so that it gets an empty object in place of an empty body.
+func withOptionalBody(serve handler) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		body := bufio.NewReader(r.Body)
+		if _, err := body.Peek(1); errors.Is(err, io.EOF) {
+			body.Reset(strings.NewReader("{}"))
+		}
+		r.Body = io.NopCloser(body)
+		return serve(w, r)
+	}
+}
+
+func (h *consulSessions) create(w http.ResponseWriter, r *http.Request, wanted locks.SessionRequest) error {
+	id, err := h.cfg.Locks.Create(r.Context(), &wanted, sessionPermit(r))
+	return reply(w, createdSession{id}, err)
+}
+
+func (h *consulSessions) renew(w http.ResponseWriter, r *http.Request) error {
+	session, err := h.cfg.Locks.Renew(r.Context(), r.PathValue("id"), sessionPermit(r))
+	if err == nil && session == nil {
+		return refuse(http.StatusNotFound, api.ReasonNotFound, "Session id '"+strings.Trim(quote(r.PathValue("id")), `"`)+"' not found")
+	}
+	return reply(w, []*locks.Session{session}, err)
+}
+
+func (h *consulSessions) destroy(w http.ResponseWriter, r *http.Request) error {
+	return replyBool(w, true, h.cfg.Locks.Destroy(r.Context(), r.PathValue("id"), sessionPermit(r)))
+}
+
+// list returns all sessions, or those with the {id} or the {node} of the path.
+func (h *consulSessions) list(w http.ResponseWriter, r *http.Request) error {
+	blocking, stop, err := h.etcdBlocking(r)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	sessions, index, err := h.cfg.Locks.Sessions(r.Context(), r.PathValue("id"), blocking)
+	if err != nil {
+		return cmp.Or(interrupted(r), err)
+	}
+	node := r.PathValue("node")
+	setIndex(w, index)
+	return ok(w, seen(sessions, func(s locks.Session) bool {
+		return (node == "" || strings.EqualFold(s.Node, node)) && callerOf(r).sees(acl.Session, s.Node)
+	}))
+}

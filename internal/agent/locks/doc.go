@@ -1,0 +1,33 @@
+// Package locks keeps Consul's sessions, and the keys below some prefixes, in etcd. These keys support what gossip
+// cannot provide: locks, check-and-set and transactions. docs/internals/design/locks.md explains the design.
+//
+// The package keeps these invariants:
+//
+//   - Every result comes from a linearizable read, or from a commit whose conditions cover all that the result depends on.
+//   - A commit that etcd may have applied is never sent again. Its outcome is reported as [ErrUnknown].
+//   - A session ends only when its lease expires, a client destroys it, or one of its checks fails.
+//
+// These files do no I/O:
+//
+//	rules.go      Consul's rules for operations on keys
+//	session.go    Consul's rules for new sessions
+//	rows.go       the format of the rows in etcd
+//	plan.go       the conditions and writes that commit a transaction
+//	guess.go      recently seen rows, which save a write its read
+//	prefixes.go   which keys are stored in etcd
+//
+// These files implement [Store]:
+//
+//	store.go      the configuration, and the status for operators
+//	read.go       reads and blocking queries
+//	write.go      transactions, and the release of expired locks
+//	sessions.go   the creation, renewal and destruction of sessions
+//	keeper.go     the sessions that depend on this agent
+//
+// These files are the client of etcd's JSON gateway:
+//
+//	gateway.go    requests and responses
+//	client.go     timeouts, retries and the choice of a member
+//	login.go      authentication with a password
+//	watch.go      shared watches
+package locks

@@ -1,0 +1,148 @@
+package locks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	// recheck is how often a consistent blocking query reads again. A holder that is cut off learns it from that read.
+	recheck = 2 * time.Second
+	// slowRecheck applies to other blocking queries while their watch is open.
+	slowRecheck = 20 * time.Second
+	// aheadMax bounds the wait for an index that etcd has not reached, such as an index from Consul.
+	aheadMax = time.Second
+	// readsMax bounds how often a read begins again because a compaction has overtaken its pages.
+	readsMax = 3
+)
+
+// Blocking makes a read wait until its index is larger than Index. The zero value does not wait.
+type Blocking struct {
+	Index uint64
+	// Until is closed when the wait is over.
+	Until <-chan struct{}
+	// Consistent makes the read fail soon after the agent has lost etcd.
+	Consistent bool
+}
+
+// Query selects keys.
+type Query struct {
+	Key      string
+	Tree     bool // all keys that begin with Key
+	KeysOnly bool // only the field Key of the pairs is needed
+}
+
+// Keys returns the pairs of a query, ordered by key, and the index of the result.
+func (s *Store) Keys(ctx context.Context, q Query, b Blocking) (pairs []Pair, index uint64, err error) {
+	if err := validateKey(q.Key); err != nil {
+		return nil, 0, err
+	}
+	where := spanOf(q.Key, q.Tree)
+	where.namesOnly = q.KeysOnly
+	n, index, err := s.block(ctx, where, b, func() (*snapshot, uint64, error) {
+		n, err := s.load(ctx, where)
+		if err != nil {
+			return nil, 0, err
+		}
+		index := n.rows[formatRow].modified
+		for _, p := range n.pairs {
+			index = max(index, p.ModifyIndex)
+		}
+		if q.Tree || len(n.pairs) == 0 {
+			index = max(index, n.rows[deletedRow].modified)
+		}
+		return n, index, nil
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	if !q.Tree && !q.KeysOnly {
+		s.guesses.note(q.Key, "", n.rows)
+	}
+	// etcd may still have keys below a prefix that is no longer configured.
+	return slices.DeleteFunc(n.tree(q.Key), func(p Pair) bool { return !s.cfg.Prefixes.Cover(p.Key) }), index, nil
+}
+
+// block calls read until it returns a larger index than that of the request, or the wait is over. The result is
+// confirmed after the last wait, so a query that times out is as current as any other.
+func (s *Store) block(ctx context.Context, where span, b Blocking, read func() (*snapshot, uint64, error)) (*snapshot, uint64, error) {
+	if b.Index == 0 {
+		return read()
+	}
+	w := s.watches.join(where)
+	defer s.watches.leave(w)
+	event := *w.next.Load() // before each read, so that no change falls between the read and the wait
+	n, index, err := read()
+	first := index // an index that goes back after a restore of etcd also ends the wait
+	for isOver := index > b.Index; err == nil && index == first && !isOver; {
+		pause := recheck
+		if b.Index > n.revision {
+			pause, isOver = aheadMax, true
+		} else if !b.Consistent && w.isOpen.Load() {
+			pause = slowRecheck
+		}
+		select {
+		case <-event:
+		case <-time.After(pause):
+		case <-b.Until:
+			isOver = true
+		case <-ctx.Done():
+			return nil, 0, ctx.Err()
+		}
+		event = *w.next.Load()
+		isCurrent := false
+		if len(n.rows) > pageRowsMin { // a long list is transferred again only if it has changed
+			isCurrent, n.revision, err = s.etcd.unchanged(ctx, where, n.revision)
+		}
+		if err == nil && !isCurrent {
+			n, index, err = read()
+		}
+	}
+	return n, index, err
+}
+
+// load returns a snapshot in which no key is held by an expired session. Whoever reads such a key frees it, so no
+// agent has to search for them.
+func (s *Store) load(ctx context.Context, spans ...span) (*snapshot, error) {
+	for {
+		n, err := s.read(ctx, spans...)
+		if err != nil {
+			return nil, err
+		}
+		expired := n.expired()
+		if expired == nil {
+			return n, nil
+		}
+		if err := s.freeExpired(ctx, expired); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// read returns the rows of some spans as they are. It initializes an empty root, and refuses an unknown format.
+func (s *Store) read(ctx context.Context, spans ...span) (*snapshot, error) {
+	spans = append(slices.Clip(spans), below(metaRows))
+	for reads := 1; ; reads++ {
+		rows, revision, err := s.etcd.read(ctx, spans)
+		found, isInitialized := rows[formatRow]
+		switch {
+		case errors.Is(err, errRevision) && reads < readsMax:
+		case err != nil:
+			return nil, err
+		case !isInitialized:
+			if err := s.initialize(ctx); err != nil {
+				return nil, err
+			}
+		case string(found.value) != format:
+			err := fmt.Errorf("the data below %q in etcd has format %.20q, and this release supports only format %s", s.cfg.Root, found.value, format)
+			s.etcd.setRefusal(err)
+			return nil, err
+		default:
+			s.id.Store(new(string(rows[idRow].value)))
+			return decodeRows(rows, revision)
+		}
+	}
+}

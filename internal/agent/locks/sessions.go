@@ -1,0 +1,207 @@
+package locks
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// revokeAbove is the life above which the leases of a destroyed session are revoked. Shorter leases cannot pile up in etcd.
+const revokeAbove = time.Minute
+
+// Permit returns an error unless the client may change the sessions of a node.
+type Permit func(node string) error
+
+// Create creates a session, and returns its ID.
+func (s *Store) Create(ctx context.Context, r *SessionRequest, permit Permit) (string, error) {
+	described, err := r.session(s.cfg.Node)
+	if err := cmp.Or(permit(described.Node), err); err != nil {
+		return "", err
+	}
+	if id, failed := s.failedCheck(&described); failed {
+		return "", SessionError(fmt.Sprintf("Check %.256q is missing or in critical state", id))
+	}
+	se := &leasedSession{Session: described}
+	se.ID = newID()
+	if err := s.grantLeases(ctx, se); err != nil {
+		return "", err
+	}
+	p := newPlan()
+	p.put(sessionRows+se.ID, encode(se), se.Lease)
+	revision, err := s.etcd.commit(ctx, p)
+	for revision == 0 && err == nil { // the format is missing or unknown, and a read deals with both
+		if _, err = s.read(ctx); err == nil {
+			revision, err = s.etcd.commit(ctx, p)
+		}
+	}
+	if err != nil {
+		return "", err
+	}
+	rows := make(map[string]row)
+	p.applyTo(rows, revision)
+	s.guesses.note("", se.ID, rows)
+	s.adopt(se, time.Now())
+	return se.ID, nil
+}
+
+func newID() string {
+	var b [16]byte
+	_, _ = rand.Read(b[:]) // it never fails
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}
+
+// grantLeases asks for both leases at once, so that etcd can write them to its disks together.
+func (s *Store) grantLeases(ctx context.Context, se *leasedSession) error {
+	var other sync.WaitGroup
+	var err, errDelay error
+	if se.delay() > 0 {
+		other.Go(func() { se.DelayLease, errDelay = s.etcd.grant(ctx, se.life()+se.delay()) })
+	}
+	se.Lease, err = s.etcd.grant(ctx, se.life())
+	other.Wait()
+	return cmp.Or(err, errDelay)
+}
+
+// Sessions returns the session with an ID, or all sessions in the order of their IDs if id is empty. It also returns
+// the index of the result.
+func (s *Store) Sessions(ctx context.Context, id string, b Blocking) ([]Session, uint64, error) {
+	where := only(sessionRows + id)
+	if id == "" {
+		where = below(sessionRows)
+	}
+	n, index, err := s.block(ctx, where, b, func() (*snapshot, uint64, error) {
+		n, err := s.read(ctx, where)
+		if err != nil {
+			return nil, 0, err
+		}
+		if se := n.sessions[id]; se != nil {
+			return n, se.ModifyIndex, nil
+		}
+		// An expiry leaves no row with an index. The client's index stays valid while the sessions are the same as then.
+		if b.Index != 0 && b.Index < n.revision {
+			if same, _, err := s.etcd.unchanged(ctx, where, b.Index); same || err != nil {
+				return n, b.Index, err
+			}
+		}
+		return n, n.revision, nil
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	list := []Session{}
+	for _, id := range slices.Sorted(maps.Keys(n.sessions)) {
+		list = append(list, n.sessions[id].Session)
+	}
+	return list, index, nil
+}
+
+// find returns a session, or nil if it has ended.
+func (s *Store) find(ctx context.Context, id string) (*leasedSession, error) {
+	n, err := s.read(ctx, only(sessionRows+id))
+	if err != nil {
+		return nil, err
+	}
+	s.guesses.note("", id, n.rows)
+	return n.sessions[id], nil
+}
+
+// Renew restarts the TTL of a session. It returns nil if the session has ended.
+func (s *Store) Renew(ctx context.Context, id string, permit Permit) (*Session, error) {
+	se, err := s.find(ctx, id)
+	if se == nil {
+		return nil, err
+	}
+	if err := permit(se.Node); err != nil {
+		return nil, err
+	}
+	if alive, err := s.renewLeases(ctx, se); !alive {
+		return nil, err
+	}
+	return &se.Session, nil
+}
+
+// renewLeases renews the longer lease first, so that a failure between the two cannot shorten the lock delay.
+func (s *Store) renewLeases(ctx context.Context, se *leasedSession) (alive bool, err error) {
+	if se.DelayLease != 0 {
+		if alive, err := s.etcd.renew(ctx, se.DelayLease); !alive {
+			return false, err
+		}
+	}
+	return s.etcd.renew(ctx, se.Lease)
+}
+
+// Destroy frees the keys of a session, and ends it. A session with many keys takes several commits. The session
+// ends with the last commit, so a call that has failed can be repeated.
+func (s *Store) Destroy(ctx context.Context, id string, permit Permit) error {
+	for {
+		n, err := s.read(ctx, only(sessionRows+id), below(lockRow(id, "")))
+		if err != nil || n.sessions[id] == nil {
+			return err
+		}
+		se := n.sessions[id]
+		if err := permit(se.Node); err != nil {
+			return err
+		}
+		p, err := s.planDestroy(ctx, se, n)
+		if err != nil {
+			return err
+		}
+		revision, err := s.etcd.commit(ctx, p)
+		if err != nil {
+			return err
+		}
+		if revision != 0 && p.deletes[only(sessionRows+id)] {
+			s.own.Delete(id)
+			if se.life() > revokeAbove {
+				s.etcd.revoke(ctx, se.Lease)
+				s.etcd.revoke(ctx, se.DelayLease)
+			}
+			return nil
+		}
+	}
+}
+
+// planDestroy returns the next commit of Destroy. The snapshot has the session's lock rows.
+func (s *Store) planDestroy(ctx context.Context, se *leasedSession, locks *snapshot) (*plan, error) {
+	p, prefix := newPlan(), lockRow(se.ID, "")
+	p.revisions[sessionRows+se.ID] = se.ModifyIndex
+	p.unwritten[below(prefix)] = locks.revision
+	var held []string
+	for name := range locks.rows {
+		if key, isLock := strings.CutPrefix(name, prefix); isLock {
+			held = append(held, key)
+		}
+	}
+	some := held[:min(len(held), freeKeys)]
+	if len(some) > 0 {
+		n, err := s.readKeys(ctx, some)
+		var delay int64 // the lock delay counts from now, so it needs a new lease
+		if err == nil && se.delay() > 0 {
+			delay, err = s.etcd.grant(ctx, se.delay())
+		}
+		if err != nil {
+			return nil, err
+		}
+		some = n.fitting(some)
+		for _, key := range some {
+			p.delete(prefix + key)
+			if n.pairs[key].Session != se.ID {
+				continue
+			}
+			n.free(p, key)
+			if delay != 0 {
+				p.put(keyRows+key+delaySuffix, nil, delay)
+			}
+		}
+	}
+	if len(some) == len(held) {
+		p.delete(sessionRows + se.ID)
+	}
+	return p, nil
+}
