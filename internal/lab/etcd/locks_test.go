@@ -95,8 +95,7 @@ func TestPoliciesApply(t *testing.T) {
 }
 
 func TestRequestsAtTheLimitsWork(t *testing.T) {
-	needEtcd(t)
-	a := start(t, config("a", Start(t, Options{}).URLs()))
+	a := start(t, config("a", cluster(t, Options{}).URLs()))
 	session := a.session("")
 	for _, key := range []string{"l/a/", "l/b/0", "l/b/1", "l/b/2"} {
 		a.want("PUT txn", txn(locks.OpsMax, locks.Op{Verb: locks.Lock, Key: key, Session: session}), "^200")
@@ -123,8 +122,7 @@ func TestRefusalOfEtcdChangesNothingAndIsNoOutage(t *testing.T) {
 
 func TestFiftyThousandKeysAreImportedListedAndDeleted(t *testing.T) {
 	const count = 50_000
-	needEtcd(t)
-	a := start(t, config("a", Start(t, Options{}).URLs()))
+	a := start(t, config("a", cluster(t, Options{}).URLs()))
 	for first := 0; first < count; first += 5000 {
 		entries := make([]string, 5000)
 		for i := range entries {

@@ -22,15 +22,11 @@ import (
 
 var withEtcd = flag.Bool("etcd", false, "run the tests that need the program etcd")
 
-func needEtcd(t *testing.T) {
+// cluster starts an etcd for a test that runs beside the others.
+func cluster(t *testing.T, o Options) *Cluster {
 	if !*withEtcd {
 		t.Skip("needs etcd and the flag -etcd")
 	}
-}
-
-// cluster starts an etcd for a test that runs beside the others.
-func cluster(t *testing.T, o Options) *Cluster {
-	needEtcd(t)
 	t.Parallel()
 	return Start(t, o)
 }
