@@ -29,7 +29,8 @@
 // # Internal packages
 //
 // The packages below internal own the state that belongs to a single job. They send nothing, and know
-// neither the [Machine] nor congestion control. Each keeps the invariant that follows its job:
+// neither the [Machine] nor congestion control. In this list, the first line says what a package is
+// responsible for, and the second line states the invariant that a change to the package must keep:
 //
 //	topology    The shape of the tree: spans, fanout, delegates and zones.
 //	            The spans of a plan do not overlap, and leave out no known member.
@@ -59,7 +60,7 @@
 // entry points, and passes the work to the types in the first column:
 //
 //	common    common.go        what all types share: the time, the members and the counters
-//	          config.go        the settings, and everything that Config.Batched changes
+//	          config.go        the default limits and delays, and everything that Config.Batched changes
 //	          stats.go         the counters
 //	turns     admission.go     whether a publisher has to wait
 //	          turns.go         which link may send while the congestion window is very small
@@ -87,16 +88,19 @@
 //	window    window.go        retained broadcasts, and which to evict first
 //	          pages.go         finding a retained broadcast by its number
 //	          retention.go     when a broadcast expires, and how long a receiver waits for it
-//	          owed.go          which members the send buffer waits for
+//	          owed.go          the size of the send buffer, and which members it waits for
 //	heard     heard.go         the origins, by member and epoch
 //	          origin.go        the record of one origin
 //	digests   digests.go       when digests are sent, and how they are compared
 //	          heard_before.go  the digest that is saved for a restart
 //	repairs   holes.go         recording that broadcasts are missing or have arrived
-//	          repair.go        when to pull, and when to give up
+//	          repair.go        when to pull, which peers to prefer, and when to give up
 //	          pull_answers.go  responding to pulls
-//	directs   direct.go        Send, and moving its pieces to the send queues
+//	directs   direct.go        Send, the limits for direct messages, and moving pieces to the send queues
 //	queries   query.go         Ask, Answer and filters
+//
+// Loss detection also depends on core/congestion/losses.go, which decides whether an overdue datagram may
+// still be queued, and whether it may be retransmitted.
 //
 // These types share three records: a link, a broadcast and an origin. If one type sets a field of such a
 // record, the field's comment names that type in parentheses.

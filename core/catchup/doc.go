@@ -19,9 +19,11 @@
 //	yielding   no     done, lost                                                      synced
 //	                  stalled                                                         merging
 //
-// So only a newcomer or the smaller of two clusters waits. In joining and yielding it waits at most
-// Patience without progress. A node knows the state of a member only if it was told: unknown means not synced.
-// A node that is alone already waits between a join that announces facts and the state of that member.
+// Thus only a newcomer or the smaller of two clusters waits. In joining and yielding, it waits for at most
+// [Patience] without progress. A member whose startup state is unknown counts as not synced.
+//
+// There is one exception to the column "ready". A join request can say that its sender has KV data. If a node in the
+// state alone receives such a request, it becomes unready until the sender's startup state arrives, for at most 2 s.
 //
 // Every change must keep these invariants:
 //
@@ -33,7 +35,8 @@
 //
 // The files use the term "facts" for KV data, "lone" for a single node, and "contact" for a member that the node has joined:
 //
-//   - machine.go: the table above, and the work of syncing, joining, synced, merging and yielding, including when a sync sets each saved marker;
+//   - machine.go: the table above, [Patience], and the work of syncing, joining, synced, merging and yielding, including
+//     when a sync sets each saved marker;
 //   - bootstrap.go: the work of searching, which is whom the node waits for and the four steps of a bootstrap;
 //   - alone.go: the work of alone, which is what a single node does when it meets other members;
 //   - sources.go: which members are sources and in which order, and which of two clusters waits ([Machine.Weigh]);

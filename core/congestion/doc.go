@@ -16,25 +16,29 @@
 //
 // # States
 //
-// One function in state.go derives the [State]. It is the last row whose condition has begun and not ended:
+// One function in state.go derives the [State]. If several of these conditions hold, the last of them decides.
+// A period is the probe period.
 //
-//	state       begins when                                 ends when
-//	Open        the node starts
-//	Recovery    Delayed ends, or a pause                    30 periods have passed, or 3 after a pause
-//	Delayed     all responses were late for a period        one is prompt, or the delay is adopted
-//	Congested   a deficit has cut the window to a 16th      it has grown again: responses are prompt, or a drain acquits
-//	            frames wait on all streams                  they no longer do
-//	Overloaded  Delayed, with evidence of a deficit         that is 3 periods and a round trip old
-//	Starved     the node was paused, or lacks CPU time      a response is prompt
+//   - [Open]: None of the other conditions holds.
+//   - [Recovery]: The node was delayed within the last 30 periods, or its process has just resumed from a pause.
+//     A pause counts for one to three periods.
+//   - [Delayed]: All responses have been late for a period. The state ends when a response is prompt, or when the node
+//     adopts the delay as its normal round trip.
+//   - [Congested]: The congestion window is at most 1/16 of its full size, or the TCP connections have a backlog.
+//     The window grows again when responses are prompt, or when a drain shows that the delay has another cause.
+//   - [Overloaded]: The node is delayed, and has seen evidence of a deficit within three periods plus a round trip.
+//   - [Starved]: The node lacks CPU time, or has just resumed from a pause and has had no prompt response yet.
 //
-// A scout that finds the queue gone ends Recovery and Delayed at once, unless there was a deficit.
+// A scout is a ping on a new TCP connection to a silent peer. If a scout finds that the queue is gone, Recovery
+// and Delayed end at once, unless there was a deficit.
 //
 // # Files
 //
-// The estimators in internal/estimate measure. Each has its own thresholds, and knows no other estimator:
+// The estimators in internal/estimate measure. No estimator knows another. Each has its own thresholds, except for
+// the shared thresholds in common.go:
 //
 //	paths.go       each peer's normal round trip; late or prompt; how long a delay lasts before it is adopted
-//	queue.go       a standing queue: two peers are late, and none is prompt
+//	queue.go       a standing queue: for how long all responses must have been late
 //	shortqueue.go  a queue that is too short to make responses late, as opposed to jitter
 //	surge.go       a delay that has grown by a probe period; it counts only once
 //	rate.go        samples of the delivery rate
@@ -47,14 +51,17 @@
 //	stalls.go      a peer that keeps this node waiting while the others do not
 //	silence.go     the timeouts since the last response, from one peer or from all
 //	arrivals.go    when the last response, datagram and message came
-//	common.go      shared thresholds; roundtrip.go and backoff.go have two formulas
+//	common.go      the 100 ms that make a response late, the length of Recovery, and other shared thresholds;
+//	               the rule that evidence needs two peers (peerSet), for queue.go, deficit.go and backlog.go
+//	roundtrip.go   the smoothed round trip
+//	backoff.go     a wait that doubles with each failure
 //
 // The policies in internal/policy hold the decisions that last over time:
 //
 //	verdict.go    for how long delay steers the window; only a deficit begins that
 //	window.go     how fast and how far the congestion window shrinks and grows
 //	drain.go      the timing of a drain, which all nodes must share, and which drains prove nothing
-//	tokens.go     the budget's two buckets; their fixed income needs no responses
+//	tokens.go     the size and income of the budget's two buckets; the fixed income needs no responses
 //	questions.go  the questions that a writer may ask without tokens
 //	scouting.go   the pause between scouts
 //
@@ -74,8 +81,8 @@
 //	state.go     Gauge     the state, and the status that a node reports
 //	delays.go    Delays    the delays that all peers share
 //	peers.go     Peers     one peer's timeout and pace
-//	budget.go    Budget    the price of each kind of work, which bucket pays, and what earns tokens
-//	losses.go    Losses    whether an overdue datagram is retransmitted
+//	budget.go    Budget    what each kind of work costs and must leave, which bucket pays, and what earns tokens
+//	losses.go    Losses    whether an overdue datagram counts as lost, and whether it may be retransmitted
 //	throttle.go  Throttle  how much a sender may have in flight; room.go has the result for Broadcast
 //	drains.go    Drains    whether this node takes part in a drain
 //	scouts.go    Scouts    when a silent peer gets a scout, and what the response proves

@@ -1,18 +1,28 @@
 // Package writes broadcasts the new writes of this node, of shared facts and of metadata, to all members.
 //
-// They travel like messages of applications: as fast, and in one copy to each member. They have a broadcast
-// machine of their own, so that they do not push messages out of its window, and do not share their numbers. In a
-// packet they follow the mark write-broadcasts. Members that miss a write find that out by comparing roots,
-// so writes are kept for repair only for seconds.
+// Writes travel as fast as application messages, and in one copy to each member. They have their own broadcast
+// machine, so they neither evict retained messages nor share their sequence numbers. In a packet, the marker
+// [wire.WriteBroadcasts] tells the receiver that what follows is for this machine. Writes are kept for repair for
+// only a few seconds. After that, anti-entropy finds a missing write when two members compare hashes of their data.
+//
+// docs/internals/design/writes.md explains the design. Its section "Changing flow control" gives the file and the
+// invariant for each limit and rule. This package has the following files:
 //
 //   - writes.go: the broadcast machine, and what arrives through it;
-//   - internal/sender: the flow control for shared facts (KV writes), with the backlog, the send window, its probes and
-//     the bypass. Its package comment maps its files and their invariants;
 //   - shared.go: what the sender is told about the network, and the encoding of its batches;
 //   - metadata.go: when a write of metadata joins a batch, and when that batch is published;
 //   - batch.go: the buffer of a batch, and the length of the pause between batches;
 //   - stop.go: what a node still sends when it is closed;
 //   - verify.go: the proof that the writes were new to the members, and no repeats after a memory snapshot.
+//
+// The flow control for shared facts (KV writes) is in internal/sender:
+//
+//   - sender.go, config.go: its interface, and the largest batch and window;
+//   - backlog.go, publish.go, pacer.go: the queue of unsent writes, and when the next batch leaves it;
+//   - window.go, flights.go: the size of the send window, and how long a batch occupies it;
+//   - route.go, headroom.go, mintrip.go: the target delivery time, the packet train, and the drain;
+//   - bypass.go: the quotas for ACL records and small writes that skip the backlog;
+//   - review.go, stall.go: backpressure, and the handover to anti-entropy.
 //
 // Receipts tell the writer of a shared fact how many members have it; package confirm keeps track of that.
 package writes

@@ -45,7 +45,7 @@ func (a *Ages) Add(now member.Time, top uint64) {
 	}
 }
 
-// dropMarks drops the marks up to the base, since nothing is missing there.
+// Trim drops the marks up to the base, since nothing is missing there.
 func (a *Ages) Trim(base uint64) {
 	n := 0
 	for n < a.count && a.marks[n].top <= base {

@@ -33,6 +33,7 @@ type Drain struct {
 
 const (
 	// DrainEvery is the time from one drain to the next. It must be the same on all nodes.
+	// The flow control for KV writes has a separate drain, with its own interval.
 	DrainEvery = 4 * time.Second
 	// A delay that has fallen outweighs confirmedDrains, and a deficit that refutes an acquittal outweighs refutedDrains.
 	confirmedDrains = 3

@@ -20,7 +20,7 @@
 //   - pacer.go: the pause between small batches. A batch that is sent early does not delay later batches.
 //   - window.go: the size of the send window. An empty window admits any batch.
 //   - flights.go: the unacknowledged batches, and how long they wait for slow members. The faster members set the pace.
-//   - route.go: which measurements of the route the window needs and trusts. It combines the next two files.
+//   - route.go: the target delivery time, and which measurements the window trusts. It combines the next two files.
 //   - headroom.go: the packet train and the probes that detect a fast link. They can only enlarge the window.
 //   - mintrip.go: the pause in which writers measure the round trip. The writers' own queue never counts as latency.
 //   - stall.go: the probes that tell a stalled batch from a full link. A batch that arrives discards their evidence.

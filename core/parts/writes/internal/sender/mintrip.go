@@ -27,6 +27,7 @@ type minTrip struct {
 
 const (
 	// drainEvery is by the cluster's clock, so that all writers drain at once and none measures the queue of another.
+	// Congestion control has a separate drain for messages, with its own interval.
 	drainEvery = 4 * time.Second
 	// The value rises after probesLate probes in a row that were late by more than probeSlack, while their delay did not fall.
 	probesLate = 3
