@@ -3,6 +3,7 @@ module github.com/hearsay-gossip/hearsay/e2e/clients
 go 1.26.7
 
 require (
+	github.com/anishathalye/porcupine v1.3.1
 	github.com/hashicorp/consul/api v1.34.5
 	github.com/hearsay-gossip/hearsay v0.0.0-00010101000000-000000000000
 	github.com/prometheus/client_golang v1.25.0
