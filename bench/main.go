@@ -16,6 +16,6 @@ func main() {
 	harness.Main(
 		workload.Cluster(), detector.Workload(), workload.Latency(), workload.Rate(), workload.Loss(), blocks.Workload(), overload.Workload(),
 		agents.Services(), agents.Catalog(), agents.Discovery(), agents.Disk(), agents.Writes(), agents.Changes(), agents.Watchers(), agents.Storm(),
-		workload.Datacenters(), workload.SlowLink(), workload.Alone(), agents.Soak(), agents.Everyday(),
+		workload.Datacenters(), workload.SlowLink(), workload.Alone(), agents.Soak(), agents.Everyday(), agents.Locks(),
 	)
 }
