@@ -85,7 +85,7 @@ func (in *intake) deliverContent(now member.Time, b *broadcast, c *wire.Content)
 
 // advance raises the base past broadcasts that have come and follow it without a gap.
 func (in *intake) advance(now member.Time, o *origin) {
-	for o.BitmapBytes() > 0 && o.Has(o.Base()+1) {
+	for o.MayHaveAbove() && o.Has(o.Base()+1) {
 		o.Step()
 		in.release(now, o, o.Base())
 	}
@@ -126,7 +126,7 @@ func (in *intake) giveUp(now member.Time, o *origin, to uint64) {
 		o.cameAt = now
 	}
 	missed := uint64(0)
-	for o.Base() < to && o.BitmapBytes() > 0 {
+	for o.Base() < to && o.MayHaveAbove() {
 		heard := o.Has(o.Base() + 1)
 		o.Step()
 		if heard {
@@ -162,7 +162,7 @@ func (in *intake) miss(l dedup.Life, missed uint64) {
 // excuse takes note that broadcasts up to a number were published before this node joined, and do
 // not count as missed. It does so only while this node is new, and has none of the origin.
 func (in *intake) excuse(now member.Time, o *origin, upTo uint64) {
-	if o.Base() == 0 && o.BitmapBytes() == 0 && in.digests.isNew(now) {
+	if o.Base() == 0 && !o.MayHaveAbove() && in.digests.isNew(now) {
 		o.excused = max(o.excused, upTo)
 	}
 }

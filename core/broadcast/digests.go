@@ -158,7 +158,7 @@ func (dg *digests) onPull(now member.Time) {
 func (dg *digests) AddBaseline() {
 	d := dg.links.msg.digest.Begin()
 	for _, o := range dg.heard.origins {
-		if o.Base() > 0 || o.BitmapBytes() > 0 {
+		if o.Base() > 0 || o.MayHaveAbove() {
 			o.addTo(d)
 		}
 	}

@@ -35,7 +35,10 @@ func (s *Set) Base() uint64 { return s.base }
 // Top returns the highest number that is known to exist.
 func (s *Set) Top() uint64 { return s.top }
 
-// BitmapBytes returns the size of the bitmap. If it is 0, no broadcast above the base has arrived.
+// MayHaveAbove reports whether a broadcast above the base may have arrived. If not, callers need not look there.
+func (s *Set) MayHaveAbove() bool { return len(s.above) > 0 }
+
+// BitmapBytes returns the size of the bitmap.
 func (s *Set) BitmapBytes() int { return 8 * len(s.above) }
 
 // AheadMax is how far above the base a broadcast is accepted. The bitmap then takes 8 KiB, which is
