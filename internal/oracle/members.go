@@ -178,7 +178,7 @@ func (o *Oracle) stayCurrent(group []int) {
 		}
 		switch {
 		case o.except(ArrivesInPart, o.arrivesInPart(group)), o.lenient(ReplacedPart, o.partMayBeReplaced(group)),
-			o.lenient(DeletedGap, o.gapMayBeDeleted(group)):
+			o.lenient(DeletedGap, o.gapMayBeDeleted(group)), o.lenient(ExpiredPart, o.partMayHaveExpired(group)):
 			if r.stale != 0 {
 				o.countUndecided(-1)
 			}
@@ -264,8 +264,7 @@ func (o *Oracle) mayOvertake(w *Write) bool {
 }
 
 // partMayBeReplaced is [Oracle.arrivesInPart] for a part that no reader can see: some of a group lack a write of a node
-// outside it, and show a newer value of another writer in the place of a later write of that node. A later write
-// that has expired is just as invisible.
+// outside it, and show a newer value of another writer in the place of a later write of that node.
 func (o *Oracle) partMayBeReplaced(group []int) bool {
 	gaps := make(map[*run]bool)
 	for _, w := range o.store.all {
@@ -276,8 +275,23 @@ func (o *Oracle) partMayBeReplaced(group []int) bool {
 			shown := o.nodes[i].run.shown[w.Key]
 			return shown != nil && shown.by != w.by && shown.at >= w.at
 		})
-		expired := w.TTL > 0 && o.c.Now() >= w.at+w.TTL
-		if (replaced || expired) && gaps[w.by] {
+		if replaced && gaps[w.by] {
+			return true
+		}
+		gaps[w.by] = gaps[w.by] || slices.ContainsFunc(group, func(i int) bool { return o.lacks(o.nodes[i].run, w) })
+	}
+	return false
+}
+
+// partMayHaveExpired is [Oracle.arrivesInPart] for a write that expired on its way, so that no reader can tell whether it
+// has arrived. It applies while some of a group lack an earlier write of the same slow node.
+func (o *Oracle) partMayHaveExpired(group []int) bool {
+	gaps := make(map[*run]bool)
+	for _, w := range o.store.all {
+		if !o.isSlowWrite(w, group) {
+			continue
+		}
+		if gaps[w.by] && w.TTL > 0 && o.c.Now() >= w.at+w.TTL {
 			return true
 		}
 		gaps[w.by] = gaps[w.by] || slices.ContainsFunc(group, func(i int) bool { return o.lacks(o.nodes[i].run, w) })

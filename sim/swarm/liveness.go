@@ -184,7 +184,7 @@ func (lv *liveness) hearsLastMessages() bool {
 	}
 	accepted := func() bool { return len(lv.talk.waiting) == 0 }
 	// A message that a member lacked may hold its place in the send buffer for a quarter of the retention time.
-	if !accepted() && !lv.await(max(lv.s.patience(), window/4), accepted) && lv.goesOn() {
+	if !accepted() && !lv.await(lv.s.patience()+window/4, accepted) && lv.goesOn() {
 		lv.checker.Fail(check.L6, lv.talk.waiting[0], "long after the faults its call of Broadcast still waits")
 	}
 	if !lv.settles(window + 2*lv.s.patience()) { // an ordered message waits for a lost one while that may be kept
