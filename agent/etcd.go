@@ -120,14 +120,18 @@ func (a *Agent) startLocks() error {
 	a.locks = locks.New(locks.Config{
 		URLs: a.cfg.Etcd, Root: a.cfg.EtcdRoot, Prefixes: locks.NewPrefixes(a.cfg.EtcdPrefixes),
 		TLS: a.certs.etcd.Client, User: a.cfg.EtcdUser, Password: password, Node: a.node.Self().Name,
-		IsHealthy: func(id string) bool {
-			check, found := a.catalog.OwnCheck(id)
-			return found && check.Status != catalog.Critical
-		},
+		IsHealthy: a.checkAllowsSession,
 	})
 	a.running.Go(func() { a.locks.Run(a.ctx) })
 	a.running.Go(a.publishEtcd)
 	return nil
+}
+
+// checkAllowsSession reports whether a check exists and has not failed. After a restart of the agent, a healthy check
+// may be critical until it has run again. That is not a failure, and must not cost the service its locks.
+func (a *Agent) checkAllowsSession(id string) bool {
+	check, found := a.catalog.OwnCheck(id)
+	return found && (check.Status != catalog.Critical || check.Output == services.RestartOutput)
 }
 
 // notText begins a value of metadata that no release should show in the catalog.

@@ -48,7 +48,7 @@ type Config struct {
 
 	// Node is the name of the agent's node.
 	Node string
-	// IsHealthy reports whether a check of the agent exists and is not critical.
+	// IsHealthy reports whether a check of the agent exists and has not failed.
 	IsHealthy func(checkID string) bool
 
 	dial func(ctx context.Context, network, addr string) (net.Conn, error) // for tests

@@ -2,14 +2,18 @@ package etcd
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 func TestLockIsHandedOver(t *testing.T) {
@@ -69,6 +73,31 @@ func TestSessionEndsWithItsTTLOrCheckButNotWithARestart(t *testing.T) {
 	a.want("PUT kv/l/check?acquire="+a.session(`{"TTL":"1h","Checks":["app"],"Behavior":"delete"}`), "", yes)
 	a.wakes("GET kv/l/check?", func() { a.want("PUT agent/check/fail/app", "", "^200") }, "^404")
 	a.await("PUT kv/l/ttl?acquire="+kept, "", yes)
+}
+
+func TestSessionAwaitsTheFirstResultOfItsCheckAfterARestart(t *testing.T) {
+	cfg := config("a", cluster(t, Options{}).URLs())
+	cfg.DataDir = t.TempDir()
+	fail := make(chan struct{})
+	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case <-fail:
+			w.WriteHeader(http.StatusInternalServerError)
+		case <-r.Context().Done():
+		}
+	}))
+	t.Cleanup(app.Close)
+	a := start(t, cfg)
+	a.want("PUT agent/check/register", fmt.Sprintf(`{"Name":"app","HTTP":%q,"Interval":"1s","Timeout":"5m","Status":"passing"}`, app.URL), "^200")
+	session := a.session(`{"TTL":"1h","Checks":["app"],"Behavior":"delete"}`)
+	a.want("PUT kv/l/k?acquire="+session, "", yes)
+	index := a.want("GET kv/l/k", "", session).index
+	a.Close()
+	sleep.For(t.Context(), time.Second) // the saved status is valid for one interval
+	a = start(t, cfg)
+	a.want("GET agent/checks", "", `"critical".*since the agent started`)
+	a.want("GET kv/l/k?wait=2s&index="+index, "", session)
+	a.wakes("GET kv/l/k?", func() { close(fail) }, "^404")
 }
 
 func TestPoliciesApply(t *testing.T) {
