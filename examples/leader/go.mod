@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20270103020222-d1b70b515b75
+	github.com/hearsay-gossip/hearsay v0.0.0-20270103061409-748d366ff24d
 )
 
 require (
