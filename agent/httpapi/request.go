@@ -168,7 +168,8 @@ func bodyRefusal(err error, what string, tooLong api.Reason) error {
 }
 
 // registrationOf reads the body of a registration with one of the functions of package definition.
-// Its warnings go to the log and into a header.
+// Its warnings go to the log and into a header. Only the warning about ignored fields is rate limited: the others
+// may be the only sign that a service has no check, and clients rarely read the header.
 func registrationOf[T any](b *backend, w http.ResponseWriter, r *http.Request, read func([]byte) (T, []definition.Warning, error)) (what T, err error) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -186,7 +187,7 @@ func registrationOf[T any](b *backend, w http.ResponseWriter, r *http.Request, r
 			break
 		}
 		w.Header().Add(api.ProblemHeader, warning.String())
-		if b.warnings.allow(time.Now(), warning.Problem) {
+		if !ignored.IsWarning(warning.Problem) || b.warnings.allow(time.Now(), warning.Problem) {
 			b.cfg.Logger.Warn("registration accepted with a warning", "path", r.URL.Path, "from", clientOf(r), "warning", warning)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/ignored"
 )
 
-// At most warningsMax different warnings about request bodies are logged in each warningPeriod.
+// At most warningsMax different warnings about ignored fields are logged in each warningPeriod.
 const (
 	warningsMax   = 10
 	warningPeriod = time.Minute

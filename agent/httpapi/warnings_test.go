@@ -10,9 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/agent/definition"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/ignored"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 )
 
 func TestNoFieldIsDroppedSilently(t *testing.T) {
@@ -92,4 +94,24 @@ func TestIgnoredFieldsAreLoggedWithoutValuesAtALimitedRate(t *testing.T) {
 			t.Errorf("the log is:\n%s", text)
 		}
 	})
+}
+
+func TestIgnoredFieldsDoNotHideAMisspelledCheckFromTheLog(t *testing.T) {
+	var log strings.Builder
+	b := &backend{cfg: Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}}
+	register := func(body string) {
+		r := httptest.NewRequest(http.MethodPut, "/", strings.NewReader(body))
+		_, err := registrationOf(b, httptest.NewRecorder(), r, hinge.Open(definition.File{}).ServiceReader(false))
+		check(t, err)
+	}
+	const services = 2 * warningsMax
+	for i := range services {
+		fields := ignored.Find[api.ACLToken](fmt.Appendf(nil, `{"acl%d": 1}`, i))
+		b.warnOfFields(httptest.NewRecorder(), httptest.NewRequest(http.MethodPut, "/", nil), fields)
+		register(fmt.Sprintf(`{"Name": "web", "field%d": 1}`, i))
+		register(fmt.Sprintf(`{"Name": "web%d", "Chek": {"TTL": "1h"}}`, i))
+	}
+	if text := log.String(); strings.Count(text, "Chek") != services || strings.Count(text, "ignored fields") != warningsMax {
+		t.Errorf("the log is:\n%s", text)
+	}
 }

@@ -118,12 +118,17 @@ func (n *Names) AddFields(fields []Field) {
 	}
 }
 
+const warningPrefix = "ignored fields: "
+
+// IsWarning reports whether a text is a result of [Names.Warning].
+func IsWarning(text string) bool { return strings.HasPrefix(text, warningPrefix) }
+
 // Warning returns one line of ASCII that lists the names, or the empty string if there are no names.
 func (n *Names) Warning() string {
 	if len(n.quoted) == 0 {
 		return ""
 	}
-	text := "ignored fields: " + strings.Join(n.quoted, ", ")
+	text := warningPrefix + strings.Join(n.quoted, ", ")
 	if n.more {
 		text += " and more"
 	}
