@@ -361,6 +361,32 @@ func TestADeletionRevokesATokenThatThePrimaryDoesNotKnow(t *testing.T) {
 	us.reads(path, "404")
 }
 
+func TestAnIgnoredFieldGrantsNoMoreInTheDatacenterThatForwardsIt(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(file, []byte("the-management-token"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ruled := func(c *Config) {
+		c.ACL, c.TokenFile, c.PrimaryDatacenter = ACLEnforce, file, "eu"
+	}
+	w := newWorld(t, "eu", "us")
+	eu, us := w.gateway(ruled), w.gateway(ruled)
+	const token = "?token=the-management-token"
+	eu.reads("/v1/acl/tokens"+token, "200 ")
+	us.reads("/v1/acl/tokens"+token, "200 ")
+	us.hasLinksUp(1)
+	us.write("PUT", "/v1/acl/policy"+token, `{"Name": "both", "ValidDatacenters": ["eu", "us"]}`, "200 ")
+	us.write("PUT", "/v1/acl/policy"+token, `{"Name": "limited", "ValidDatacenters": ["eu"], "Datacenters": ["eu"]}`, "200 ")
+	us.write("PUT", "/v1/acl/token"+token, `{"Policies": [{"Name": "limited"}], "Datacenters": ["eu"]}`, "200 ")
+	us.write("PUT", "/v1/acl/token"+token+"&dc=eu", `{"Policies": [{"Name": "both"}], "Datacenters": ["eu"], "Local": true}`, "200 ")
+	us.write("PUT", "/v1/acl/policy"+token, `{"Name": "p", "ValidDatacenters": ["us"]}`, `would also apply in "eu"`)
+	us.write("PUT", "/v1/acl/policy"+token, `{"Name": "p", "ValidDatacenters": ["eu"]}`, `would also apply in "us"`)
+	us.write("PUT", "/v1/acl/role"+token, `{"Name": "r", "Policies": [{"Name": "both"}], "Datacenters": ["eu"]}`, `would also apply in "us"`)
+	us.write("PUT", "/v1/acl/token"+token, `{"Policies": [{"Name": "both"}], "Datacenters": ["eu"]}`, `would also apply in "us"`)
+}
+
 func TestRequestsReachTheDatacenterThatOwnsTheirData(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()

@@ -295,7 +295,7 @@ func (h *consulACL) createToken(w http.ResponseWriter, r *http.Request, body tok
 	case body.ExpirationTTL > 0:
 		t.Expires = h.cfg.Tokens.Now().Add(time.Duration(body.ExpirationTTL)).UTC()
 	}
-	if err := h.checkIgnored(w, r, ignoredInGrants[api.ACLToken](body.text), aclScope{grants: t.Grants, expires: t.Expires}); err != nil {
+	if err := h.checkIgnored(w, r, ignoredInGrants[api.ACLToken](body.text), aclScope{grants: t.Grants, expires: t.Expires, local: t.Local}); err != nil {
 		return err
 	}
 	return h.issue(w, r, &t, body.SecretID)
@@ -317,7 +317,7 @@ func (h *consulACL) cloneToken(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := h.checkIgnored(w, r, fields, aclScope{grants: t.Grants, expires: t.Expires}); err != nil {
+	if err := h.checkIgnored(w, r, fields, aclScope{grants: t.Grants, expires: t.Expires, local: t.Local}); err != nil {
 		return err
 	}
 	t.Accessor, t.Description = "", cmp.Or(body.Description, t.Description)
@@ -357,7 +357,7 @@ func (h *consulACL) updateToken(w http.ResponseWriter, r *http.Request, body tok
 		if err != nil {
 			return err
 		}
-		if err := h.checkIgnored(w, r, fields, aclScope{grants: t.Grants, expires: stored.Expires}); err != nil {
+		if err := h.checkIgnored(w, r, fields, aclScope{grants: t.Grants, expires: stored.Expires, local: stored.Local}); err != nil {
 			return err
 		}
 	}

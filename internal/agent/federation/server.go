@@ -82,6 +82,12 @@ type forwardedKey struct{}
 // IsForwarded reports whether a request came over a link. Such a request must not be forwarded again.
 func IsForwarded(r *http.Request) bool { return r.Context().Value(forwardedKey{}) != nil }
 
+// Origin returns the datacenter that has forwarded a request, or the empty string if the request is not forwarded.
+func Origin(r *http.Request) string {
+	from, _ := r.Context().Value(forwardedKey{}).(string)
+	return from
+}
+
 // ServeHTTP implements http.Handler.
 func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	from := r.Header.Get(fromHeader)
@@ -109,7 +115,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		return
 	}
-	inner := r.Clone(context.WithValue(r.Context(), forwardedKey{}, true))
+	inner := r.Clone(context.WithValue(r.Context(), forwardedKey{}, from))
 	// This is no IP address, so the request never has the rights of this host.
 	inner.RemoteAddr, inner.Host = "datacenter "+from+" at "+r.RemoteAddr, "localhost"
 	inner.Header = make(http.Header)
