@@ -51,7 +51,7 @@ func TestChartRefusesWhatItCannotPassOn(t *testing.T) {
 		"--set-json=image.tag=1.10":                     "in quotes",
 		"--set-json=settings.zone=2.50":                 "in quotes",
 	} {
-		if _, err := helm(t, "template", "hearsay", "hearsay", flag); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := helm(t, "template", "hearsay", "hearsay", "--set=offlineNameOverrides=true", flag); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", flag, err, want)
 		}
 	}

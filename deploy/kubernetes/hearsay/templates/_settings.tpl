@@ -46,15 +46,16 @@ A list becomes a,b and a map a=1,b=2.
 {{- /* All settings with a fixed value, as a JSON object of strings. Those of the user replace those of the chart. */}}
 {{- define "hearsay.settings" -}}
 {{- $given := include "hearsay.given" . | fromJson }}
-{{- $name := include "hearsay.fullname" . }}
-{{- $service := printf "%s.%s" $name .Release.Namespace }}
+{{- $name := include "hearsay.workloadName" . }}
+{{- $fullname := include "hearsay.fullname" . }}
+{{- $service := printf "%s.%s" $fullname .Release.Namespace }}
 {{- $all := dict
   "join" (printf "%s-members%s" $name (regexFind ":[0-9]+$" (get $given "bind")))
   "secret" "/etc/hearsay"
   "token-file" "/etc/hearsay/token"
   "data" "/var/lib/hearsay"
   "http" ":8500"
-  "http-hosts" (printf "%s %s %s.svc %s.svc.cluster.local" $name $service $service $service)
+  "http-hosts" (printf "%s %s %s.svc %s.svc.cluster.local" $fullname $service $service $service)
   "dns" ":8600"
 }}
 {{- /* Releases share the directory of a node. A volume may be left from another secret, or be restored under another name. */}}

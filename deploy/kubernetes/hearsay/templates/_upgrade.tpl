@@ -5,7 +5,7 @@ version of the chart has made them. helm template sees no cluster, and so checks
 */}}
 {{- define "hearsay.keepProtections" -}}
 {{- if and .Release.IsUpgrade (ne (toString .Values.allowWeakerSecurity) "true") }}
-  {{- $name := include "hearsay.fullname" . }}
+  {{- $name := include "hearsay.workloadName" . }}
   {{- /* The other kind is looked up only if the kind changes: the user may lack the right to read it. */}}
   {{- $installed := lookup "apps/v1" .Values.kind .Release.Namespace $name }}
   {{- if not $installed }}

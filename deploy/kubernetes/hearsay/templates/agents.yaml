@@ -1,4 +1,4 @@
-{{- $name := include "hearsay.fullname" . }}
+{{- $name := include "hearsay.workloadName" . }}
 {{- $strategy := .Values.updateStrategy | default dict }}
 {{- $rolling := dict }}
 {{- range $key, $value := $strategy.rollingUpdate }}

@@ -1,5 +1,9 @@
-{{- $name := include "hearsay.fullname" . }}
+{{- $name := include "hearsay.workloadName" . }}
 {{- $ports := include "hearsay.ports" . | fromJson -}}
+{{ if include "hearsay.skipsOverride" . -}}
+# The agents keep the release's name despite the name override, because Helm cannot see whether they are
+# already installed. For a new installation, set offlineNameOverrides=true.
+{{ end -}}
 # The addresses of all agents. Those that are not ready are listed, too: they have to find
 # each other first.
 apiVersion: v1
@@ -20,7 +24,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ toYaml $name }}
+  name: {{ include "hearsay.fullname" . | toYaml }}
   labels: {{- include "hearsay.labels" . | nindent 4 }}
 spec:
   {{- if eq .Values.kind "DaemonSet" }}
