@@ -58,7 +58,7 @@ func (c *kvBackupCmd) toStdout() bool { return c.File == "" || c.File == "-" }
 
 func (c *kvBackupCmd) write(t *terminal) error {
 	if c.toStdout() {
-		return spool.Output(t.stdout, func(out io.Writer) error { return c.fetch(t, out) })
+		return spool.Output(t.ctx, t.stdout, func(out io.Writer) error { return c.fetch(t, out) })
 	}
 	path := c.File
 	if info, err := os.Stat(path); err == nil {

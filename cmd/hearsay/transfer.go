@@ -33,7 +33,7 @@ func (c *kvExportCmd) Run(t *terminal) error {
 	if err := straySlash(t, &c.connection, c.Start, false); err != nil {
 		return err
 	}
-	err := spool.Output(t.stdout, func(out io.Writer) error {
+	err := spool.Output(t.ctx, t.stdout, func(out io.Writer) error {
 		return c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) error {
 			return cl.Export(ctx, c.Start, &pacedOutput{out, p})
 		})

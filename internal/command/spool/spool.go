@@ -17,20 +17,29 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"time"
 )
 
 // chunkSize is the capacity of a pipe on Linux. It must not exceed memoryMax.
 const chunkSize = 64 << 10
 
-// Input reads until the input ends or the buffer is full, and returns a reader for the whole input.
-// Closing the result frees the buffer. If ctx ends, Input returns at once, but its last read may still be blocked.
+// interruptGrace is how long an interrupted command keeps writing its output. A terminal needs far less to show
+// the answers that have already arrived, and a user hardly notices the delay if the pipe is stalled.
+const interruptGrace = 200 * time.Millisecond
+
+// errInterrupted tells the user that the output is truncated.
+var errInterrupted = errors.New("interrupted before all output was written")
+
+// Input reads until the input ends or the buffer is full, and returns a reader for the whole input. Closing the
+// result frees the buffer. If ctx ends, Input and the reader return at once, but a read of from may still be blocked.
 func Input(ctx context.Context, from io.Reader) (io.ReadCloser, error) {
 	if isRegularFile(from) {
 		return io.NopCloser(from), nil
 	}
+	from = &contextReader{ctx: ctx, from: from, buffer: make([]byte, chunkSize)}
 	q, chunk := new(queue), make([]byte, chunkSize)
 	for {
-		n, err := readContext(ctx, from, chunk)
+		n, err := from.Read(chunk)
 		ended := errors.Is(err, io.EOF)
 		switch {
 		case err != nil && !ended:
@@ -48,37 +57,56 @@ type readCloser struct {
 	io.Closer
 }
 
-func readContext(ctx context.Context, from io.Reader, into []byte) (int, error) {
+// contextReader abandons a blocked read when its context ends.
+type contextReader struct {
+	ctx    context.Context
+	from   io.Reader
+	buffer []byte // an abandoned read must not write to the caller's slice
+}
+
+// Read implements io.Reader.
+func (r *contextReader) Read(into []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
+		return 0, err
+	}
 	var n int
-	done := make(chan error, 1)
+	buffer, done := r.buffer[:min(len(into), len(r.buffer))], make(chan error, 1)
 	go func() {
 		var err error
-		n, err = from.Read(into)
+		n, err = r.from.Read(buffer)
 		done <- err
 	}()
 	select {
 	case err := <-done:
-		return n, err
-	case <-ctx.Done():
-		return 0, ctx.Err()
+		return copy(into, buffer[:n]), err
+	case <-r.ctx.Done():
+		return 0, r.ctx.Err()
 	}
 }
 
 // Output calls produce with a writer that blocks only while the buffer is full, and copies the data to the
 // output as fast as the output accepts it. It returns when all data has been copied, even if produce has failed.
-func Output(to io.Writer, produce func(io.Writer) error) error {
+// Shortly after ctx ends, it drops the remaining data and fails, but a write to the output may still be blocked.
+func Output(ctx context.Context, to io.Writer, produce func(io.Writer) error) error {
 	if isRegularFile(to) {
 		return produce(to)
 	}
 	p := new(pipe)
 	p.changed.L = &p.mu
 	defer p.queue.Close()
-	copied := make(chan error, 1)
+	copied := make(chan error, 2) // the first result counts: that of the copy, or the interrupt
+	finish := func(err error) {
+		copied <- err
+		p.end(err)
+	}
 	go func() {
 		_, err := io.Copy(to, p)
-		p.end(err)
-		copied <- err
+		finish(err)
 	}()
+	stop := context.AfterFunc(ctx, func() {
+		time.AfterFunc(interruptGrace, func() { finish(errInterrupted) })
+	})
+	defer stop()
 	err := produce(p)
 	p.end(io.EOF)
 	return cmp.Or(err, <-copied)

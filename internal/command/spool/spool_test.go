@@ -12,6 +12,7 @@ import (
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
+	"time"
 )
 
 func largeData() []byte {
@@ -37,7 +38,7 @@ func TestOutputWaitsForItsReaderOnlyWithoutWritableSpace(t *testing.T) {
 			data, produced := largeData(), make(chan bool, 1)
 			from, to := io.Pipe()
 			go func() {
-				to.CloseWithError(Output(to, func(w io.Writer) error {
+				to.CloseWithError(Output(t.Context(), to, func(w io.Writer) error {
 					_, err := w.Write(data)
 					produced <- true
 					return err
@@ -78,7 +79,7 @@ func TestErrorsAndInterruptsEndATransfer(t *testing.T) {
 	}
 	from.CloseWithError(os.ErrInvalid)
 	for _, data := range [][]byte{{1}, largeData()} {
-		err := Output(to, func(w io.Writer) error {
+		err := Output(t.Context(), to, func(w io.Writer) error {
 			_, err := w.Write(data)
 			return err
 		})
@@ -86,6 +87,60 @@ func TestErrorsAndInterruptsEndATransfer(t *testing.T) {
 			t.Errorf("%d bytes to a broken output: %v", len(data), err)
 		}
 	}
+}
+
+func TestAnInterruptEndsATransferWhosePipeIsStalled(t *testing.T) {
+	for _, writable := range []bool{true, false} {
+		setTempDir(t, writable)
+		synctest.Test(t, func(t *testing.T) {
+			unread, stalledOutput := io.Pipe()
+			stalledInput, unwritten := io.Pipe()
+			defer unread.Close()
+			defer unwritten.Close()
+			ctx, cancel := context.WithCancel(t.Context())
+			ended := make(chan error, 2)
+			go func() {
+				ended <- Output(ctx, stalledOutput, func(w io.Writer) error {
+					_, err := w.Write(largeData())
+					return err
+				})
+			}()
+			go func() {
+				input, err := Input(ctx, io.MultiReader(bytes.NewReader(largeData()), stalledInput))
+				if err == nil {
+					defer input.Close()
+					_, err = io.Copy(io.Discard, input)
+				}
+				ended <- err
+			}()
+			synctest.Wait()
+			cancel()
+			time.Sleep(time.Second)
+			if len(ended) != 2 {
+				t.Fatalf("writable is %t, and %d of 2 transfers have ended", writable, len(ended))
+			}
+			for range 2 {
+				if err := <-ended; !errors.Is(err, context.Canceled) && !errors.Is(err, errInterrupted) {
+					t.Errorf("writable is %t: %v", writable, err)
+				}
+			}
+		})
+	}
+}
+
+func TestAnInterruptKeepsTheOutputOfAReaderThatIsNotStalled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		var got bytes.Buffer
+		err := Output(ctx, &got, func(w io.Writer) error {
+			_, err := io.WriteString(w, "an answer")
+			return errors.Join(err, ctx.Err())
+		})
+		if !errors.Is(err, context.Canceled) || got.String() != "an answer" {
+			t.Errorf("got %q: %v", &got, err)
+		}
+	})
 }
 
 func TestAQueueKeepsItsOrderWhenTheFileIsReusedAndFillsUp(t *testing.T) {
