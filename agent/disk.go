@@ -209,7 +209,7 @@ func (d *disk) compactionFailure() string {
 	if d.opened == nil {
 		return ""
 	}
-	return cmp.Or(d.state.CompactionProblem(), d.facts.CompactionProblem(), d.services.CompactionProblem())
+	return cmp.Or(datadir.CompactionProblem(d.state.Saver), datadir.CompactionProblem(d.facts.Saver), datadir.CompactionProblem(d.services.Saver))
 }
 
 // unsaved returns why a change would not reach the disk now; empty if it would.

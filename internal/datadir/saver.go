@@ -271,7 +271,8 @@ func (s *Saver) compact(changes, state records) error {
 }
 
 // CompactionProblem returns why the last compaction has failed. It is empty if a snapshot has been written since.
-func (s *Saver) CompactionProblem() string { return *cmp.Or(s.uncompacted.Load(), new(string)) }
+// It is not a method, because exported types embed Saver.
+func CompactionProblem(s *Saver) string { return *cmp.Or(s.uncompacted.Load(), new(string)) }
 
 func (s *Saver) compacting() bool {
 	select {
