@@ -74,7 +74,7 @@ Returns "true" if an override is set, but cannot be applied safely. Without the 
 same as a release of chart 0.7, which accepted the overrides and ignored them.
 */}}
 {{- define "hearsay.skipsOverride" -}}
-{{- if and (ne (include "hearsay.requestedName" .) .Release.Name) (ne (toString .Values.offlineNameOverrides) "true") }}
+{{- if and (ne (include "hearsay.requestedName" .) .Release.Name) (not (include "hearsay.isOn" .Values.offlineNameOverrides)) }}
   {{- if not (or (include "hearsay.installedName" .) (include "hearsay.seesCluster" .)) }}true{{ end }}
 {{- end }}
 {{- end }}
