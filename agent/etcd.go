@@ -184,9 +184,10 @@ func (a *Agent) etcdMetrics() (up bool, requests map[string]uint64) {
 	return status.Failure == "" && status.Store != "", status.Requests
 }
 
-// probeEtcd brings the status of etcd up to date. An agent without clients would not notice an outage otherwise.
-func (a *Agent) probeEtcd(ctx context.Context) {
-	if a.locks != nil {
-		a.locks.Probe(ctx)
+// examineEtcd tries etcd for the doctor. An agent without clients would not notice an outage otherwise.
+func (a *Agent) examineEtcd(ctx context.Context) (failure string, unusable error) {
+	if a.locks == nil {
+		return "", nil
 	}
+	return a.locks.Examine(ctx)
 }

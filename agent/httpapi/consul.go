@@ -145,6 +145,14 @@ const unsupportedHeader = "X-Hearsay-Unsupported"
 // etcdAdvice ends the refusal of a request that an agent can serve from etcd.
 const etcdAdvice = "; an agent with --etcd serves sessions, and supports this for the keys below its --etcd-prefixes"
 
+// prefixAdvice ends the refusal of a conditional write to a gossiped key.
+func (b *backend) prefixAdvice() string {
+	if prefixes := b.cfg.Locks.Prefixes(); prefixes != nil {
+		return "; this agent has --etcd, but the key is outside its --etcd-prefixes (" + prefixes.String() + ")"
+	}
+	return etcdAdvice
+}
+
 const meshReason = "a service mesh needs a certificate authority and access rules, on which all agents have to agree"
 
 // lacking are the features of Consul that need agreement, by the beginnings of their paths

@@ -275,7 +275,7 @@ const kvWarning = "if several nodes write a key at the same time, the latest wri
 func (h *consulKV) write(w http.ResponseWriter, r *http.Request) error {
 	key := r.PathValue("key")
 	q := r.URL.Query()
-	if err := undecided(w, q, etcdAdvice); err != nil {
+	if err := undecided(w, q, h.prefixAdvice()); err != nil {
 		return err
 	}
 	switch {
@@ -342,7 +342,7 @@ func (h *consulKV) delete(w http.ResponseWriter, r *http.Request) error {
 	if err := callerOf(r).needAccess(acl.Access{Resource: acl.Key, Level: acl.Write, Name: key, Below: q.Has("recurse")}); err != nil {
 		return err
 	}
-	if err := undecided(w, q, etcdAdvice); err != nil {
+	if err := undecided(w, q, h.prefixAdvice()); err != nil {
 		return err
 	}
 	g, err := h.goalOf(q)

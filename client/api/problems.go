@@ -142,4 +142,6 @@ const (
 	FindingDiskLow        ProblemCode = "disk-low"
 	FindingCannotStart    ProblemCode = "cannot-start"
 	FindingNotTried       ProblemCode = "not-tried"
+
+	FindingEtcdURLUnusable ProblemCode = "etcd-url-unusable"
 )

@@ -53,8 +53,8 @@ type Doctor struct {
 	Ended    func() []api.EndedProblem    // may be nil
 	// Recheck returns why the next start of this agent would fail. It may be nil.
 	Recheck func() error
-	// Probe runs beside the trials, and brings Problems up to date. It may be nil.
-	Probe func(context.Context)
+	// Etcd returns why this agent cannot use its etcd, or else which of its URLs are unusable. It may be nil.
+	Etcd func(context.Context) (failure string, unusable error)
 }
 
 // Diagnose makes the trials, and returns their findings with the problems that agents report. It
@@ -68,9 +68,6 @@ func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 	var triedSeeds, seedNotes []string
 	var others sync.WaitGroup
 	others.Go(func() { seeds, triedSeeds, seedNotes = d.trySeeds(bounded, members) })
-	if d.Probe != nil {
-		others.Go(func() { d.Probe(bounded) })
-	}
 	reports := d.collect(bounded, sample)
 	others.Wait()
 	if err := ctx.Err(); err != nil {
@@ -81,7 +78,7 @@ func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 	silent, embedded := d.withoutReport(sample, reports)
 	findings := slices.Concat(
 		pathFindings(links), seeds, deadFindings(members, links), diskFindings(sample, reports), startFindings(sample, reports),
-		clockFindings(reports[0].clocks),
+		etcdFindings(sample, reports), clockFindings(reports[0].clocks),
 	)
 	if d.Keys != nil {
 		findings = append(findings, keyFindings(d.Keys())...)

@@ -25,6 +25,8 @@ const (
 	examinationsMax = 4
 	// startMax bounds report.Start, in characters.
 	startMax = 200
+	// etcdMax bounds each text about etcd in a report.
+	etcdMax = 400
 )
 
 // report is the answer of one agent. Its JSON is short, to fit into a datagram.
@@ -34,6 +36,9 @@ type report struct {
 	Disk  DiskResult `json:"disk,omitzero"`
 	// Start is the first reason why the agent would not start again.
 	Start string `json:"start,omitempty"`
+	// Etcd says why the agent cannot use its etcd. EtcdURLs says which of the URLs of a working etcd are unusable.
+	Etcd     string `json:"etcd,omitempty"`
+	EtcdURLs string `json:"etcd_urls,omitempty"`
 
 	clocks map[string]time.Duration // how far clocks are ahead of this agent's, by name; not sent
 }
@@ -115,6 +120,15 @@ func (d *Doctor) examine(ctx context.Context, sample []hearsay.Member) *report {
 			if err := d.Recheck(); err != nil {
 				first, _, _ := strings.Cut(err.Error(), "\n")
 				r.Start = fmt.Sprintf("%.*s", startMax, first)
+			}
+		})
+	}
+	if d.Etcd != nil {
+		all.Go(func() {
+			failure, unusable := d.Etcd(ctx)
+			r.Etcd = fmt.Sprintf("%.*s", etcdMax, failure)
+			if unusable != nil {
+				r.EtcdURLs = fmt.Sprintf("%.*s", etcdMax, strings.ReplaceAll(unusable.Error(), "\n", "; "))
 			}
 		})
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/rotation"
 )
@@ -71,6 +72,28 @@ func startFindings(sample []hearsay.Member, reports []*report) (findings []api.F
 				Remedy: "Correct that before the next restart; hearsay validate on that host lists all mistakes.",
 			})
 		}
+	}
+	return findings
+}
+
+// etcdFindings joins the agents that have the same trouble with etcd.
+func etcdFindings(sample []hearsay.Member, reports []*report) []api.Finding {
+	var found []api.AgentProblem
+	add := func(name string, code api.ProblemCode, severity, cause string) {
+		if cause != "" {
+			remedy := (&problem.Kind{Code: code}).Remedy()
+			found = append(found, api.AgentProblem{Node: name, Code: code, Severity: severity, Cause: cause, Remedy: remedy})
+		}
+	}
+	for i, r := range reports {
+		if r != nil {
+			add(sample[i].Name, api.ProblemEtcdFailing, api.SeverityCritical, r.Etcd)
+			add(sample[i].Name, api.FindingEtcdURLUnusable, api.SeverityWarning, r.EtcdURLs)
+		}
+	}
+	findings := problemFindings(found)
+	for i := range findings {
+		findings[i].Reported = false
 	}
 	return findings
 }
@@ -167,7 +190,8 @@ func versionFindings(names map[string][]string) []api.Finding {
 func withoutRepeats(problems []api.AgentProblem, findings []api.Finding) []api.AgentProblem {
 	return slices.DeleteFunc(slices.Clone(problems), func(p api.AgentProblem) bool {
 		isSame := func(f api.Finding) bool { return f.Code == p.Code && slices.Contains(f.Members, p.Node) }
-		return p.Code == api.FindingCannotStart && slices.ContainsFunc(findings, isSame)
+		isTried := p.Code == api.FindingCannotStart || p.Code == api.ProblemEtcdFailing
+		return isTried && slices.ContainsFunc(findings, isSame)
 	})
 }
 

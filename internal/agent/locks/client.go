@@ -46,6 +46,7 @@ type client struct {
 	Config
 	calls, streams *tlsfiles.Transport
 	login          login
+	longReads      chan struct{} // has an element for each long read
 
 	mu     sync.Mutex
 	member *member
@@ -89,7 +90,7 @@ func newClient(cfg Config) *client {
 		dialer.Dial = (&net.Dialer{Timeout: attemptTimeout}).DialContext
 	}
 	return &client{
-		Config: cfg, member: newMember(0), login: login{busy: make(chan struct{}, 1)},
+		Config: cfg, member: newMember(0), login: login{busy: make(chan struct{}, 1)}, longReads: make(chan struct{}, longReadsMax),
 		calls:   dialer.Transport(&http.Transport{MaxConnsPerHost: connsMax, MaxIdleConnsPerHost: connsMax, IdleConnTimeout: time.Minute}),
 		streams: dialer.Transport(&http.Transport{DisableKeepAlives: true}),
 	}
@@ -137,13 +138,31 @@ func (c *client) attempt(parent context.Context, req request, timeout time.Durat
 	defer cancel()
 	m, _ := c.state()
 	r, err := c.authenticated(ctx, m, req)
-	if err != nil && !isRefusal(err) {
-		err = fmt.Errorf("%s: %w", c.URLs[m.index], err)
+	if err != nil {
+		err = c.explain(m, err)
 	}
 	if parent.Err() == nil {
 		c.record(m, begun, r, err)
 	}
 	return r, err
+}
+
+// explain adds the settings that an operator should check to an error of a member.
+func (c *client) explain(m *member, err error) error {
+	url := strings.TrimSuffix(c.URLs[m.index], "/")
+	switch {
+	case errors.Is(err, errPassword):
+		return fmt.Errorf("%w; check etcd-user %q and etcd-password-file", err, c.User)
+	case errors.Is(err, errDenied) && c.User == "":
+		return fmt.Errorf("%w; set etcd-user and etcd-password-file", err)
+	case errors.Is(err, errDenied):
+		return fmt.Errorf("%w; etcd-user %q must be allowed to read and write below etcd-root %q", err, c.User, c.Root)
+	case isRefusal(err):
+		return err
+	case strings.HasSuffix(url, ":2380"):
+		return fmt.Errorf("%s (etcd usually serves clients on port 2379): %w", url, err)
+	}
+	return fmt.Errorf("%s: %w", url, err)
 }
 
 func (c *client) record(m *member, begun time.Time, r *response, err error) {
@@ -212,6 +231,9 @@ func (c *client) roundTrip(ctx context.Context, m *member, token string, req req
 		return nil, err
 	}
 	r, err := decodeResponse(resp.Status, body)
+	if err != nil && resp.StatusCode == http.StatusNotFound && !isRefusal(err) {
+		return nil, fmt.Errorf("%w; this is not etcd's port for clients, or its JSON gateway is off", err)
+	}
 	if err == nil && len(r.Responses) < req.pages {
 		return nil, errors.New("the response is incomplete")
 	}

@@ -10,15 +10,21 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 )
 
 // The faults of a fake member. Any other text is the message of an error response.
-const hang, hangUp, refuseDial = "hang", "hang up", "refuse dial"
+const (
+	hang, hangUp, refuseDial = "hang", "hang up", "refuse dial"
+	// longList makes each read return a large first page, and hang at the second page.
+	longList = "long list"
+)
 
 // fakeEtcd has the members a and b, and no keys. It accepts each commit, and forgets it. The tests in
 // internal/lab/etcd use a real etcd.
@@ -59,6 +65,15 @@ func (f *fakeEtcd) expect(t *testing.T, want string) {
 		t.Errorf("requests are %q, want %q", got, want)
 	}
 	f.log = nil
+}
+
+// count returns how many requests of a kind have arrived since its last call.
+func (f *fakeEtcd) count(kind string) int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	n := strings.Count(strings.Join(f.log, ", "), kind)
+	f.log = nil
+	return n
 }
 
 func (f *fakeEtcd) dial(_ context.Context, _, addr string) (net.Conn, error) {
@@ -103,6 +118,12 @@ func (f *fakeEtcd) respond(r *http.Request) string {
 	case "":
 	case hang, hangUp:
 		return fault
+	case longList:
+		if !bytes.Contains(body, []byte(`"revision":0`)) {
+			return hang
+		}
+		first := object{"response_range": object{"more": true, "kvs": []object{{"value": make([]byte, longReadBytes/pageGrowth)}}}}
+		return string(encode(object{"header": object{"revision": "5"}, "responses": []object{first, first}}))
 	default:
 		return string(encode(object{"error": fault, "message": fault}))
 	}
@@ -199,5 +220,101 @@ func TestFullEtcdIsReportedUntilWritesWorkAgain(t *testing.T) {
 		if failure := s.Status().Failure; failure != "" {
 			t.Errorf("with space: %s", failure)
 		}
+	})
+}
+
+func TestFailedLoginsAreRepeatedAtGrowingIntervals(t *testing.T) {
+	const outage = 10 * time.Minute
+	for fault, pause := range map[string]time.Duration{
+		"etcdserver: authentication failed": refusedPauseMax,
+		hangUp:                              silentPauseMax,
+	} {
+		withFake(t, func(t *testing.T, s *Store, f *fakeEtcd) {
+			f.fail(map[string]string{"a login": fault, "b login": fault})
+			s.etcd.login.token.Store(nil)
+			for begun := time.Now(); time.Since(begun) < outage; time.Sleep(100 * time.Millisecond) {
+				if _, _, err := s.Keys(t.Context(), Query{Key: "k"}, Blocking{}); err == nil {
+					t.Fatal("a read has succeeded without a login")
+				}
+			}
+			const growing = 6 // logins until the pause has reached its limit
+			if got, most := f.count("a login"), int(outage/(pause/2))+growing; got > most {
+				t.Errorf("%s: %d logins, want at most %d", fault, got, most)
+			}
+			f.fail(nil)
+			time.Sleep(pause)
+			if _, _, err := s.Keys(t.Context(), Query{Key: "k"}, Blocking{}); err != nil {
+				t.Errorf("%s: after the pause: %v", fault, err)
+			}
+		})
+	}
+}
+
+func TestOnlyANewPasswordEndsThePauseAfterARefusedLogin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, password := &fakeEtcd{faults: map[string]string{"a login": "etcdserver: authentication failed"}}, "old"
+		c := newClient(Config{URLs: []string{"http://a"}, dial: f.dial, User: "user", Password: func() (string, error) { return password, nil }})
+		for _, step := range [][2]string{{"old", "a login"}, {"old", ""}, {"new", "a login"}} {
+			password = step[0]
+			if _, err := c.call(t.Context(), request{path: txnPath}); !errors.Is(err, errPassword) {
+				t.Errorf("got %v, want a refused password", err)
+			}
+			f.expect(t, step[1])
+		}
+	})
+}
+
+func TestLongReadsTakeTurns(t *testing.T) {
+	withFake(t, func(t *testing.T, s *Store, f *fakeEtcd) {
+		const clients = 10
+		f.fail(map[string]string{"a": longList})
+		ctx, cancel := context.WithCancel(t.Context())
+		var all sync.WaitGroup
+		for range clients {
+			all.Go(func() { _, _, _ = s.Keys(ctx, Query{Key: "k", Tree: true}, Blocking{}) }) // it ends with ctx
+		}
+		synctest.Wait()
+		if got := f.count("read") - clients; got != longReadsMax {
+			t.Errorf("%d lists are read at once, want %d", got, longReadsMax)
+		}
+		f.fail(nil)
+		if _, _, err := s.Keys(t.Context(), Query{Key: "k"}, Blocking{}); err != nil {
+			t.Errorf("a short read beside them: %v", err)
+		}
+		cancel()
+		all.Wait()
+		if taken := len(s.etcd.longReads); taken != 0 {
+			t.Errorf("%d turns were not given back", taken)
+		}
+	})
+}
+
+func TestWaitingQueryHoldsNoLongList(t *testing.T) {
+	withFake(t, func(t *testing.T, s *Store, _ *fakeEtcd) {
+		var reads []weak.Pointer[snapshot]
+		read := func() (*snapshot, uint64, error) {
+			n := &snapshot{rows: make(map[string]row), revision: 5}
+			for i := range pageRowsMin + 1 {
+				n.rows[fmt.Sprint(i)] = row{}
+			}
+			reads = append(reads, weak.Make(n))
+			return n, 5, nil
+		}
+		until := make(chan struct{})
+		var query sync.WaitGroup
+		query.Go(func() {
+			n, _, err := s.block(t.Context(), below(keyRows), Blocking{Index: 5, Until: until}, read)
+			if err != nil || len(n.rows) != pageRowsMin+1 {
+				t.Errorf("the response has %d rows: %v", len(n.rows), err)
+			}
+		})
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		runtime.GC()
+		if len(reads) != 1 || reads[0].Value() != nil {
+			t.Errorf("after %d reads, the first list is at %p; want one read, whose list is freed", len(reads), reads[0].Value())
+		}
+		close(until)
+		query.Wait()
 	})
 }

@@ -24,6 +24,8 @@ const (
 	pageBytes                = 4 << 20
 	// readBytesMax bounds the memory for one read.
 	readBytesMax = 256 << 20
+	// A read whose next page may exceed longReadBytes waits for its turn, so that memory does not grow with the number of clients.
+	longReadBytes, longReadsMax = 1 << 20, 2
 )
 
 type object = map[string]any
@@ -59,7 +61,8 @@ type page struct {
 var (
 	errToken     = errors.New("etcd needs a login with etcd-user and etcd-password-file")
 	errRefused   = errors.New("etcd refuses this agent's requests") // until an operator acts
-	errDenied    = fmt.Errorf("%w for etcd-root", errRefused)
+	errDenied    = fmt.Errorf("%w for its rows", errRefused)
+	errPassword  = fmt.Errorf("%w to log in", errRefused)
 	errRevision  = errors.New("etcd does not have the revision")
 	errAuthIsOff = errors.New("etcd needs no login")
 	errDeclined  = errors.New("etcd has declined the request")
@@ -75,7 +78,7 @@ var refusals = []struct {
 	{"revision of auth store is old", errToken},
 	{"revision in header is old", errToken},
 	{"authentication is not enabled", errAuthIsOff},
-	{"authentication failed", errRefused},
+	{"authentication failed", errPassword},
 	{"permission denied", errDenied},
 	{"database space exceeded", errRefused},
 	{"CommonName", errRefused},
@@ -144,7 +147,12 @@ func (c *client) read(ctx context.Context, spans []span) (map[string]row, uint64
 	if err != nil {
 		return nil, 0, err
 	}
-	rows, total := make(map[string]row), 0
+	rows, total, hasTurn := make(map[string]row), 0, false
+	defer func() {
+		if hasTurn {
+			<-c.longReads
+		}
+	}()
 	for i, rest := range spans {
 		for p := first.Responses[i].Page; len(p.Kvs) > 0; {
 			last, size := c.addRows(rows, p)
@@ -156,7 +164,16 @@ func (c *client) read(ctx context.Context, spans []span) (map[string]row, uint64
 			if !p.More {
 				break
 			}
-			limit := min(len(p.Kvs)*pageGrowth, pageBytes/(size/len(p.Kvs)+1)+1, pageRowsMax)
+			rowBytes := size/len(p.Kvs) + 1
+			limit := min(len(p.Kvs)*pageGrowth, pageBytes/rowBytes+1, pageRowsMax)
+			if !hasTurn && total+limit*rowBytes > longReadBytes {
+				select {
+				case c.longReads <- struct{}{}:
+					hasTurn = true
+				case <-ctx.Done():
+					return nil, 0, ctx.Err()
+				}
+			}
 			if p, err = c.nextPage(ctx, rest, limit, first.Header.Revision); err != nil {
 				return nil, 0, err
 			}

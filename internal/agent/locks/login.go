@@ -4,20 +4,44 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"net/http/httptrace"
+	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// loginPause is the time for which a refused login is not repeated. Checking a password is expensive for etcd.
-const loginPause = time.Second
+// Checking a password is expensive for etcd, so the pause after a failed login doubles from loginPauseMin. A member
+// that did not respond may only lack a leader, so its pauses stay much shorter than the life of a session.
+const (
+	loginPauseMin   = time.Second
+	silentPauseMax  = 8 * time.Second
+	refusedPauseMax = 30 * time.Second
+)
 
 // login holds the auth token that all requests share.
 type login struct {
-	token atomic.Pointer[string] // nil if a login is due; empty if etcd needs none
+	token  atomic.Pointer[string] // nil if a login is due; empty if etcd needs none
+	busy   chan struct{}          // has an element during a login
+	failed sync.Map               // of failedLogin, by the index of the member
+}
 
-	busy      chan struct{} // has an element during a login, and guards the fields below
-	refusal   error
-	refusedAt time.Time
+// failedLogin is the last of a series of logins that have reached a member and failed. The zero value stands for none.
+type failedLogin struct {
+	err      error
+	password string
+	pause    time.Duration
+	until    time.Time
+}
+
+// next returns the state after another failure. The jitter spreads the logins of agents that have failed together.
+func (f failedLogin) next(password string, err error) failedLogin {
+	limit := silentPauseMax
+	if isRefusal(err) {
+		limit = refusedPauseMax
+	}
+	pause := min(max(2*f.pause, loginPauseMin), limit)
+	return failedLogin{err, password, pause, time.Now().Add(pause - rand.N(pause/2))}
 }
 
 // authenticated sends a request with the auth token. If the token has expired, etcd has not applied the request, so
@@ -53,23 +77,37 @@ func (c *client) token(ctx context.Context, m *member) (*string, error) {
 	if token := l.token.Load(); token != nil {
 		return token, nil
 	}
-	if time.Since(l.refusedAt) < loginPause {
-		return nil, l.refusal
+	token, err := c.logInUnlessPaused(ctx, m)
+	if err != nil {
+		return nil, err
 	}
-	token, err := c.logIn(ctx, m)
-	if err == nil {
-		l.token.Store(&token)
-	} else if isRefusal(err) {
-		l.refusal, l.refusedAt = err, time.Now()
-	}
-	return &token, err
+	l.failed.Clear()
+	l.token.Store(&token)
+	return &token, nil
 }
 
-func (c *client) logIn(ctx context.Context, m *member) (token string, err error) {
+// logInUnlessPaused repeats the member's last error during a pause. A new password ends the pause.
+func (c *client) logInUnlessPaused(ctx context.Context, m *member) (token string, err error) {
 	password, err := c.Password()
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", errToken, err)
 	}
+	stored, _ := c.login.failed.Load(m.index)
+	last, _ := stored.(failedLogin)
+	if last.password == password && time.Now().Before(last.until) {
+		return "", last.err
+	}
+	var sent atomic.Bool
+	trace := &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }}
+	token, err = c.logIn(httptrace.WithClientTrace(ctx, trace), m, password)
+	callerGaveUp := errors.Is(ctx.Err(), context.Canceled)
+	if err != nil && sent.Load() && !callerGaveUp {
+		c.login.failed.Store(m.index, last.next(password, err))
+	}
+	return token, err
+}
+
+func (c *client) logIn(ctx context.Context, m *member, password string) (token string, err error) {
 	r, err := c.exchange(ctx, m, "", request{path: "auth/authenticate", body: object{"name": c.User, "password": password}})
 	if errors.Is(err, errAuthIsOff) { // agents can get their passwords before etcd requires them
 		return "", nil

@@ -78,6 +78,9 @@ func (s *Store) block(ctx context.Context, where span, b Blocking, read func() (
 	n, index, err := read()
 	first := index // an index that goes back after a restore of etcd also ends the wait
 	for isOver := index > b.Index; err == nil && index == first && !isOver; {
+		if len(n.rows) > pageRowsMin { // a waiting query holds no long list
+			n = &snapshot{revision: n.revision}
+		}
 		pause := recheck
 		if b.Index > n.revision {
 			pause, isOver = aheadMax, true
@@ -94,7 +97,7 @@ func (s *Store) block(ctx context.Context, where span, b Blocking, read func() (
 		}
 		event = *w.next.Load()
 		isCurrent := false
-		if len(n.rows) > pageRowsMin { // a long list is transferred again only if it has changed
+		if n.rows == nil && !isOver { // a long list is transferred again only for the response
 			isCurrent, n.revision, err = s.etcd.unchanged(ctx, where, n.revision)
 		}
 		if err == nil && !isCurrent {

@@ -1,6 +1,8 @@
 package etcd
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -65,7 +67,7 @@ func TestLoginOutlastsItsToken(t *testing.T) {
 
 	as(ca.Issue(t, "named"), right).want("GET kv/l/k", "", "^500.*CommonName")
 	b := as(cert, wrong)
-	b.want("GET kv/l/k", "", "^500.*authentication failed")
+	b.want("GET kv/l/k", "", "^500.*authentication failed.*check etcd-user .hearsay.")
 	b.await("GET hearsay/problems", "", "etcd-failing.*authentication failed")
 	if err := os.Rename(secretFile(t, "pass word"), wrong); err != nil {
 		t.Fatal(err)
@@ -96,10 +98,27 @@ func TestDifferentSettingsAreOnlyReported(t *testing.T) {
 	a.want("PUT kv/l/k", "", yes)
 	start(t, config("b", Start(t, Options{}).URLs(), a))
 	start(t, root).want("GET kv/l/k", "", "^404")
-	start(t, prefixes).want("PUT kv/l/k?cas=0", "", "^501")
+	start(t, prefixes).want("PUT kv/l/k?cas=0", "", `^501.*outside its --etcd-prefixes \(m/\)`)
 	start(t, same).want("GET kv/l/k", "", "^200")
 	a.await("GET hearsay/problems", "", `etcd-settings-differ.*: b has another etcd.*, c has etcd-root.*, d has etcd-prefixes \S+ instead of \S+,"since"`)
 	a.want("PUT kv/l/k?acquire="+a.session(""), "", yes)
+}
+
+func TestDoctorTriesEachURLOfEachAgent(t *testing.T) {
+	urls := cluster(t, Options{}).URLs()
+	a := start(t, config("a", urls))
+	a.want("PUT kv/l/k", "", yes)
+	gossiping := start(t, config("gossiping", nil, a))
+	if found := a.want("POST hearsay/doctor", "{}", "^200").body; strings.Contains(found, "etcd") {
+		t.Errorf("with correct settings: %s", found)
+	}
+	closed, foreign, noGateway := "http://"+ports.Addr(t), Start(t, Options{}).URLs()[0], httptest.NewServer(http.NotFoundHandler())
+	defer noGateway.Close()
+	start(t, config("b", []string{urls[0], closed, foreign}, a))
+	start(t, config("c", []string{noGateway.URL}, a))
+	gossiping.await("GET catalog/nodes", "", `"b".*"c"`)
+	gossiping.want("POST hearsay/doctor", "{}", `"etcd-failing"[^}]*on c, [^}]*not etcd's port for clients.*`+
+		`"etcd-url-unusable"[^}]*on b, `+closed+`: [^}]*; `+foreign+`: this member belongs to another etcd`)
 }
 
 // The remaining tests need no etcd.
@@ -111,7 +130,7 @@ func TestAgentWorksAndRefusesBadRequestsWhileEtcdIsDown(t *testing.T) {
 		{"PUT kv/k", "x", "^200"},
 		{"GET kv/k?recurse", "", "^200"},
 		{"GET catalog/nodes", "", `^200.*"a"`},
-		{"PUT kv/k?cas=0", "", "^501.*--etcd .*--etcd-prefixes"},
+		{"PUT kv/k?cas=0", "", `^501.*outside its --etcd-prefixes \(l/\)`},
 		{"PUT kv/l/k", large, "^413.*too large.*Value exceeds"},
 		{"PUT txn", txn(1, locks.Op{Verb: locks.Set, Key: "l/", Value: []byte(large)}), "^413.*Value exceeds"},
 		{"PUT txn", large + large, "^413.*too large"},
@@ -138,7 +157,9 @@ func TestAgentWorksAndRefusesBadRequestsWhileEtcdIsDown(t *testing.T) {
 	} {
 		a.want(c[0], c[1], c[2])
 	}
-	start(t, config("b", nil)).want("PUT session/create", "", "^501.*--etcd .*--etcd-prefixes")
+	b := start(t, config("b", nil))
+	b.want("PUT session/create", "", "^501.*--etcd .*--etcd-prefixes")
+	b.want("PUT kv/k?cas=0", "", "^501.*--etcd .*--etcd-prefixes")
 }
 
 func TestWrongSettingsAreRefused(t *testing.T) {
