@@ -51,7 +51,7 @@ func TestChartRefusesWhatItCannotPassOn(t *testing.T) {
 		"--set-json=image.tag=1.10":                     "in quotes",
 		"--set-json=settings.zone=2.50":                 "in quotes",
 	} {
-		if _, err := helm(t, "template", "hearsay", "hearsay", "--set=offlineNameOverrides=true", flag); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := helm(t, "template", "hearsay", "hearsay", flag); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", flag, err, want)
 		}
 	}
@@ -73,7 +73,6 @@ func TestHelm(t *testing.T) {
 	t.Run("overrides that 0.7 ignored rename nothing", s.testIgnoredOverrides)
 	t.Run("the chart can be added to an installed parent chart", s.testDependency)
 	t.Run("the documented values for etcd reach the agent", s.testEtcd)
-	t.Run("a quoted false does not turn client certificates off in an installed release", s.testQuotedClientCA)
 	t.Run("the notes report unknown values", s.testUnknownValues)
 }
 

@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -40,7 +39,7 @@ func TestOverridesRenameEverythingExceptSelectorsAndDataOwner(t *testing.T) {
 			"nameOverride=agents,fullnameOverride=discovery": "discovery",
 			"fullnameOverride=" + long + "-cut":              long,
 		} {
-			got, err := helm(t, "template", "shop", "hearsay", "--set=offlineNameOverrides=true,kind="+kind+","+values)
+			got, err := helm(t, "template", "shop", "hearsay", "--set=kind="+kind+","+values)
 			must(t, err)
 			alias := regexp.MustCompile(`.*RELEASE_SERVICE, value: "` + name + `\..*\n`)
 			if want := kind == "DaemonSet" && name != "shop"; alias.MatchString(got) != want {
@@ -51,55 +50,6 @@ func TestOverridesRenameEverythingExceptSelectorsAndDataOwner(t *testing.T) {
 			if want := strings.NewReplacer(selector, selector, owner, owner, "shop", name).Replace(plain); got != want {
 				t.Errorf("%s with %s:\n%s\nwant:\n%s", kind, values, got, want)
 			}
-		}
-	}
-}
-
-// objectsOf returns the kinds and names of the objects that helm template renders.
-func objectsOf(t *testing.T, release, chart, values string) (objects []string, manifest string) {
-	t.Helper()
-	manifest, err := helm(t, "template", release, chart, "--set="+values)
-	must(t, err)
-	for _, found := range regexp.MustCompile(`(?m)^kind: (\w+)\nmetadata:\n  name: (.*)`).FindAllStringSubmatch(manifest, -1) {
-		objects = append(objects, found[1]+"/"+found[2])
-	}
-	slices.Sort(objects)
-	return objects, manifest
-}
-
-func TestWithoutAClusterOverridesKeepTheNamesOf07(t *testing.T) {
-	old := filepath.Join(unpackRelease(t, release07), chartDir)
-	parent := parentChart(t, `[{name: hearsay, version: "*"}]`)
-	must(t, os.RemoveAll(filepath.Join(parent, "templates")))
-	for _, kind := range []string{"kind=DaemonSet", "kind=StatefulSet"} {
-		for _, override := range []string{"nameOverride=agents", "fullnameOverride=discovery", "fullnameOverride=Not/A.Name"} {
-			want, _ := objectsOf(t, "prod", old, kind+","+override)
-			for chart, values := range map[string]string{"hearsay": kind + "," + override, parent: "hearsay." + kind + ",hearsay." + override} {
-				got, manifest := objectsOf(t, "prod", chart, values)
-				if len(got) == 0 || !slices.Equal(got, want) || !strings.Contains(manifest, "offlineNameOverrides") {
-					t.Errorf("%s: got %v, want %v and a comment about the override", values, got, want)
-				}
-			}
-		}
-	}
-}
-
-func TestWithoutAClusterOnlyTheServiceGivesWayToAParentOfTheSameName(t *testing.T) {
-	parent := parentChart(t, `[{name: hearsay, version: "*"}]`)
-	must(t, os.RemoveAll(filepath.Join(parent, "templates")))
-	for kind, want := range map[string]string{
-		"DaemonSet":   "DaemonSet/shop Service/discovery Service/shop-dns Service/shop-members",
-		"StatefulSet": "PodDisruptionBudget/shop Service/discovery Service/shop-members StatefulSet/shop",
-	} {
-		got, manifest := objectsOf(t, "shop", parent, "hearsay.fullnameOverride=discovery,hearsay.kind="+kind)
-		if strings.Join(got, " ") != want {
-			t.Errorf("got %v, want %s", got, want)
-		}
-		if strings.Contains(manifest, "discovery-members") || !strings.Contains(manifest, `HOSTS, value: "discovery discovery.default `) {
-			t.Errorf("the agents refer to the wrong Services:\n%s", manifest)
-		}
-		if strings.Contains(manifest, `RELEASE_SERVICE, value: "discovery.`) != (kind == "DaemonSet") {
-			t.Errorf("other releases would not find the owner of the data:\n%s", manifest)
 		}
 	}
 }

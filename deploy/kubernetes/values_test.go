@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -56,50 +55,6 @@ func TestSchemaAcceptsLooselyTypedValues(t *testing.T) {
 		if _, err := helm(t, "template", "hearsay", "hearsay", "--set-json="+values); errors.As(err, new(*exec.ExitError)) {
 			t.Error(err)
 		}
-	}
-}
-
-func TestTheStringFalseTurnsASwitchOff(t *testing.T) {
-	for name, others := range map[string]string{
-		"hostNetwork":          "",
-		"aclDefaultToken":      "acl=enforce",
-		"tls.plaintext":        "tls.secret=own",
-		"tls.clientCA":         "",
-		"offlineNameOverrides": "nameOverride=agents",
-	} {
-		render := func(flag string) string {
-			text, err := helm(t, "template", "hearsay", "hearsay", "--set="+others, flag)
-			if err != nil {
-				return "refused"
-			}
-			return text
-		}
-		off, on := render("--set="+name+"=false"), render("--set="+name+"=true")
-		for text, want := range map[string]string{"false": off, "No": off, "true": on, "yes": on} {
-			if on == off || render("--set-string="+name+"="+text) != want {
-				t.Errorf("%s=%q differs from the boolean", name, text)
-			}
-		}
-	}
-}
-
-// Chart 0.7 required client certificates if tls.clientCA was the string "false".
-func (s *apiServer) testQuotedClientCA(t *testing.T) {
-	values := []string{"--set=tls.secret=own", "--set-string=tls.clientCA=false"}
-	if r := s.apply(t, "quoted-new", "", values...); r.env["HEARSAY_TLS_CLIENT_CA"] != "" {
-		t.Error("a new release requires client certificates")
-	}
-	if r := s.apply(t, "quoted-new", "", values...); r.env["HEARSAY_TLS_CLIENT_CA"] != "" {
-		t.Error("an upgrade has turned client certificates on")
-	}
-	if text, err := helm(t, append([]string{"template", "quoted", "hearsay"}, values...)...); !strings.Contains(text, "HEARSAY_TLS_CLIENT_CA") {
-		t.Errorf("helm template has turned client certificates off: %v", err)
-	}
-	must(t, s.helm(t, append([]string{"install", "quoted", filepath.Join(unpackRelease(t, release07), chartDir)}, values...)...))
-	notes, err := s.helmOutput(t, "upgrade", "quoted", "hearsay", "--reset-then-reuse-values")
-	must(t, err)
-	if s.stored(t, "quoted").env["HEARSAY_TLS_CLIENT_CA"] == "" || !strings.Contains(notes, "WARNING: tls.clientCA") {
-		t.Errorf("want client certificates and a warning:\n%s", notes)
 	}
 }
 

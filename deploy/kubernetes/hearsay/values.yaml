@@ -7,9 +7,6 @@ kind: DaemonSet
 # is a dependency of another chart. An installed release keeps its names.
 nameOverride: ""
 fullnameOverride: ""
-# helm template and Argo CD cannot see the installed names, so they need this value to apply an override.
-# Set it before the first installation. Changing it later renames the objects, and a StatefulSet then gets empty volumes.
-offlineNameOverrides: false
 
 # of the StatefulSet
 replicas: 3

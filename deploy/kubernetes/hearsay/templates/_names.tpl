@@ -64,51 +64,13 @@ of the chart creates for both kinds. The labels tell that Service apart from the
 {{- if $owns }}true{{ end }}
 {{- end }}
 
-{{- /* Returns "true" if Helm has a connection to the cluster. Even an empty list is an object, but under helm template lookup returns nothing. */}}
-{{- define "hearsay.seesCluster" -}}
-{{- if lookup "v1" "Service" .Release.Namespace "" }}true{{ end }}
-{{- end }}
-
 {{- /*
-Returns "true" if an override is set, but cannot be applied safely. Without the cluster, a new installation looks the
-same as a release of chart 0.7, which accepted the overrides and ignored them.
-*/}}
-{{- define "hearsay.skipsOverride" -}}
-{{- if and (ne (include "hearsay.requestedName" .) .Release.Name) (not (include "hearsay.isOn" .Values.offlineNameOverrides)) }}
-  {{- if not (or (include "hearsay.installedName" .) (include "hearsay.seesCluster" .)) }}true{{ end }}
-{{- end }}
-{{- end }}
-
-{{- /*
-The name of the workload, and the prefix of the Services for members and DNS. An installed release keeps its name
-whatever the values say: a renamed StatefulSet would get empty volumes, and clients would lose the Services.
-*/}}
-{{- define "hearsay.workloadName" -}}
-{{- $name := include "hearsay.installedName" . }}
-{{- if not $name }}
-  {{- $name = include "hearsay.skipsOverride" . | empty | ternary (include "hearsay.requestedName" .) .Release.Name }}
-{{- end }}
-{{- include "hearsay.validName" (list . $name) }}
-{{- end }}
-
-{{- /*
-The name of the main Service, which is normally that of the workload. By Helm's convention, a parent chart gives its
-own Service the release's name if that name contains the chart's name. The main Service holds no data, so in that
-case it takes the override even without the cluster.
+The name of the workload and of the main Service, and the prefix of all other names. An installed release keeps
+its name whatever the values say: a renamed StatefulSet would get empty volumes, and clients would lose the Service.
 */}}
 {{- define "hearsay.fullname" -}}
-{{- $parent := splitList "/" .Template.BasePath | first }}
-{{- if and (not .Chart.IsRoot) (contains $parent .Release.Name) (include "hearsay.skipsOverride" .) }}
-  {{- include "hearsay.validName" (list . (include "hearsay.requestedName" .)) }}
-{{- else }}
-  {{- include "hearsay.workloadName" . }}
-{{- end }}
-{{- end }}
-
-{{- /* Takes a list of the root context and a name. Returns the name, or fails if Kubernetes would refuse it. */}}
-{{- define "hearsay.validName" -}}
-{{- $name := last . }}
-{{- if and (ne $name (first .).Release.Name) (not (regexMatch "^[a-z0-9][a-z0-9-]*$" $name)) }}
+{{- $name := include "hearsay.installedName" . | default (include "hearsay.requestedName" .) }}
+{{- if and (ne $name .Release.Name) (not (regexMatch "^[a-z0-9][a-z0-9-]*$" $name)) }}
   {{- fail (printf "nameOverride or fullnameOverride: %q is not a valid name; use lowercase letters, digits and hyphens" $name) }}
 {{- end }}
 {{- $name }}

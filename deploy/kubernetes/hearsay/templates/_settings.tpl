@@ -46,16 +46,15 @@ A list becomes a,b and a map a=1,b=2.
 {{- /* All settings with a fixed value, as a JSON object of strings. Those of the user replace those of the chart. */}}
 {{- define "hearsay.settings" -}}
 {{- $given := include "hearsay.given" . | fromJson }}
-{{- $name := include "hearsay.workloadName" . }}
-{{- $fullname := include "hearsay.fullname" . }}
-{{- $service := printf "%s.%s" $fullname .Release.Namespace }}
+{{- $name := include "hearsay.fullname" . }}
+{{- $service := printf "%s.%s" $name .Release.Namespace }}
 {{- $all := dict
   "join" (printf "%s-members%s" $name (regexFind ":[0-9]+$" (get $given "bind")))
   "secret" "/etc/hearsay"
   "token-file" "/etc/hearsay/token"
   "data" "/var/lib/hearsay"
   "http" ":8500"
-  "http-hosts" (printf "%s %s %s.svc %s.svc.cluster.local" $fullname $service $service $service)
+  "http-hosts" (printf "%s %s %s.svc %s.svc.cluster.local" $name $service $service $service)
   "dns" ":8600"
 }}
 {{- /* Releases share the directory of a node. A volume may be left from another secret, or be restored under another name. */}}
@@ -72,20 +71,18 @@ A list becomes a,b and a map a=1,b=2.
 {{- $tls := .Values.tls | default dict }}
 {{- if $tls.secret }}
   {{- /* Commands in the container use the first address. */}}
-  {{- $_ := set $all "http" (printf "%s:8500,https://:8501" (ternary "127.0.0.1" "" (not (include "hearsay.isOn" $tls.plaintext)))) }}
+  {{- $_ := set $all "http" (printf "%s:8500,https://:8501" (ternary "127.0.0.1" "" (not $tls.plaintext))) }}
   {{- $_ := set $all "tls-cert" "/etc/hearsay-tls/tls.crt" }}
   {{- $_ := set $all "tls-key" "/etc/hearsay-tls/tls.key" }}
-  {{- if or (include "hearsay.isOn" $tls.clientCA) (include "hearsay.keepsClientCA" .) }}
-    {{- $_ := set $all "tls-client-ca" "/etc/hearsay-tls/ca.crt" }}
-  {{- end }}
-{{- else if include "hearsay.isOn" $tls.clientCA }}
+  {{- if $tls.clientCA }}{{ $_ := set $all "tls-client-ca" "/etc/hearsay-tls/ca.crt" }}{{ end }}
+{{- else if $tls.clientCA }}
   {{- fail "tls.clientCA needs tls.secret" }}
 {{- end }}
 {{- $acl := get $given "acl" | default .Values.acl | default "off" | toString | lower }}
 {{- if not (has $acl (list "off" "log" "enforce")) }}{{ fail "acl: want off, log or enforce" }}{{ end }}
 {{- if ne $acl "off" }}
   {{- $_ := set $all "acl" $acl }}
-  {{- if include "hearsay.isOn" .Values.aclDefaultToken }}{{ $_ := set $all "acl-default-token-file" "/etc/hearsay/default-token" }}{{ end }}
+  {{- if .Values.aclDefaultToken }}{{ $_ := set $all "acl-default-token-file" "/etc/hearsay/default-token" }}{{ end }}
 {{- end }}
 {{- $etcd := include "hearsay.etcdSettings" . | fromJson }}
 {{- $all = merge $all $etcd }}

@@ -5,7 +5,21 @@ version of the chart has made them. helm template sees no cluster, and so checks
 */}}
 {{- define "hearsay.keepProtections" -}}
 {{- if and .Release.IsUpgrade (ne (toString .Values.allowWeakerSecurity) "true") }}
-  {{- $before := include "hearsay.installedSettings" . | fromJson }}
+  {{- $name := include "hearsay.fullname" . }}
+  {{- /* The other kind is looked up only if the kind changes: the user may lack the right to read it. */}}
+  {{- $installed := lookup "apps/v1" .Values.kind .Release.Namespace $name }}
+  {{- if not $installed }}
+    {{- $other := ternary "StatefulSet" "DaemonSet" (eq .Values.kind "DaemonSet") }}
+    {{- $installed = lookup "apps/v1" $other .Release.Namespace $name }}
+  {{- end }}
+  {{- $before := dict }}
+  {{- range dig "spec" "template" "spec" "containers" list $installed }}
+    {{- if eq .name "agent" }}
+      {{- range .env }}
+        {{- $_ := set $before (.name | trimPrefix "HEARSAY_" | lower | replace "_" "-") (.value | default "") }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
   {{- /* Under another owner the agents would start empty. */}}
   {{- $owner := get $before "data-owner" }}
   {{- $isDefault := has $owner (list "" "volume" (printf "%s.$(RELEASE_NAMESPACE)" .Release.Name)) }}
@@ -21,28 +35,6 @@ version of the chart has made them. helm template sees no cluster, and so checks
     {{- fail (printf "this upgrade would turn off: %s. To keep the values of the release, add --reset-then-reuse-values. If you mean it, add --set allowWeakerSecurity=true" (join ", " $lost)) }}
   {{- end }}
 {{- end }}
-{{- end }}
-
-{{- /* The settings of the installed agents, as a JSON object of strings. It is empty if there are none, or if Helm cannot see them. */}}
-{{- define "hearsay.installedSettings" -}}
-{{- $all := dict }}
-{{- if .Release.IsUpgrade }}
-  {{- $name := include "hearsay.workloadName" . }}
-  {{- /* The other kind is looked up only if the kind changes: the user may lack the right to read it. */}}
-  {{- $installed := lookup "apps/v1" .Values.kind .Release.Namespace $name }}
-  {{- if not $installed }}
-    {{- $other := ternary "StatefulSet" "DaemonSet" (eq .Values.kind "DaemonSet") }}
-    {{- $installed = lookup "apps/v1" $other .Release.Namespace $name }}
-  {{- end }}
-  {{- range dig "spec" "template" "spec" "containers" list $installed }}
-    {{- if eq .name "agent" }}
-      {{- range .env }}
-        {{- $_ := set $all (.name | trimPrefix "HEARSAY_" | lower | replace "_" "-") (.value | default "") }}
-      {{- end }}
-    {{- end }}
-  {{- end }}
-{{- end }}
-{{- toJson $all }}
 {{- end }}
 
 {{- /* Which protections a map of settings turns on, as a JSON object of booleans. */}}

@@ -1,19 +1,3 @@
-{{- /* Returns "true" if a switch is on. A template's own "if" takes every string for true, even the "false" of --set-string. */}}
-{{- define "hearsay.isOn" -}}
-{{- if and . (not (has (toString . | lower) (list "false" "no" "off" "0"))) }}true{{ end }}
-{{- end }}
-
-{{- /*
-Returns "true" if client certificates stay required although tls.clientCA is a string such as "false". Chart 0.7 required
-them for such a value, so the string turns them off only if the cluster shows that no installed agent requires them.
-*/}}
-{{- define "hearsay.keepsClientCA" -}}
-{{- $tls := .Values.tls | default dict }}
-{{- if and $tls.secret $tls.clientCA (not (include "hearsay.isOn" $tls.clientCA)) }}
-  {{- if or (get (include "hearsay.installedSettings" . | fromJson) "tls-client-ca") (not (include "hearsay.seesCluster" .)) }}true{{ end }}
-{{- end }}
-{{- end }}
-
 {{- /*
 The names of the values that the chart does not know, separated by commas. Templates can read neither values.yaml
 nor the schema, so the known names are repeated here. A test checks that none is missing.
@@ -25,7 +9,7 @@ nor the schema, so the known names are repeated here. A test checks that none is
   "etcd" (list "urls" "prefixes" "root" "caSecret" "caKey" "clientSecret" "user" "passwordSecret" "passwordKey")
 }}
 {{- $known := list
-  "global" "kind" "nameOverride" "fullnameOverride" "offlineNameOverrides" "replicas" "imagePullSecrets" "secret" "acl" "aclDefaultToken"
+  "global" "kind" "nameOverride" "fullnameOverride" "replicas" "imagePullSecrets" "secret" "acl" "aclDefaultToken"
   "allowWeakerSecurity" "settings" "storage" "storageClass" "hostPath" "hostNetwork" "stopDelaySeconds" "updateStrategy"
   "priorityClassName" "resources" "tolerations" "nodeSelector" "affinity" "topologySpreadConstraints" "podAnnotations"
   "podLabels" "serviceAccountName" "extraVolumes" "extraVolumeMounts" "extraEnv" "initContainers"

@@ -1,4 +1,4 @@
-{{- $name := include "hearsay.workloadName" . }}
+{{- $name := include "hearsay.fullname" . }}
 {{- $strategy := .Values.updateStrategy | default dict }}
 {{- $rolling := dict }}
 {{- range $key, $value := $strategy.rollingUpdate }}

@@ -1,9 +1,5 @@
-{{- $name := include "hearsay.workloadName" . }}
+{{- $name := include "hearsay.fullname" . }}
 {{- $ports := include "hearsay.ports" . | fromJson -}}
-{{ if include "hearsay.skipsOverride" . -}}
-# The agents keep the release's name despite the name override, because Helm cannot see whether they are
-# already installed. For a new installation, set offlineNameOverrides=true.
-{{ end -}}
 # The addresses of all agents. Those that are not ready are listed, too: they have to find
 # each other first.
 apiVersion: v1
@@ -24,7 +20,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "hearsay.fullname" . | toYaml }}
+  name: {{ toYaml $name }}
   labels: {{- include "hearsay.labels" . | nindent 4 }}
 spec:
   {{- if eq .Values.kind "DaemonSet" }}
