@@ -73,6 +73,7 @@ func TestHelm(t *testing.T) {
 	t.Run("overrides that 0.7 ignored rename nothing", s.testIgnoredOverrides)
 	t.Run("the chart can be added to an installed parent chart", s.testDependency)
 	t.Run("the documented values for etcd reach the agent", s.testEtcd)
+	t.Run("a quoted false keeps client certificates, with a warning", s.testQuotedClientCA)
 	t.Run("the notes report unknown values", s.testUnknownValues)
 }
 

@@ -58,6 +58,30 @@ func TestSchemaAcceptsLooselyTypedValues(t *testing.T) {
 	}
 }
 
+func TestTheStringFalseTurnsASwitchOff(t *testing.T) {
+	for name, others := range map[string]string{"hostNetwork": "", "aclDefaultToken": "acl=enforce", "tls.plaintext": "tls.secret=own"} {
+		render := func(flag string) string {
+			text, err := helm(t, "template", "hearsay", "hearsay", "--set="+others, flag)
+			must(t, err)
+			return text
+		}
+		off, on := render("--set="+name+"=false"), render("--set="+name+"=true")
+		for text, want := range map[string]string{"false": off, "No": off, "true": on, "yes": on} {
+			if on == off || render("--set-string="+name+"="+text) != want {
+				t.Errorf("%s=%q differs from the boolean", name, text)
+			}
+		}
+	}
+}
+
+func (s *apiServer) testQuotedClientCA(t *testing.T) {
+	notes, err := s.helmOutput(t, "install", "quoted", "hearsay", "--set=tls.secret=own", "--set-string=tls.clientCA=false")
+	must(t, err)
+	if s.stored(t, "quoted").env["HEARSAY_TLS_CLIENT_CA"] == "" || !strings.Contains(notes, "WARNING: tls.clientCA") {
+		t.Errorf("want client certificates and a warning:\n%s", notes)
+	}
+}
+
 // The defaults are among the values, so this test also fails if the notes do not know a name in values.yaml.
 func (s *apiServer) testUnknownValues(t *testing.T) {
 	for values, want := range map[string]string{

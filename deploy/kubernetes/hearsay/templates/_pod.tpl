@@ -33,7 +33,7 @@ spec:
   {{- end }}
   # Kubernetes would add variables that begin with the name of each service.
   enableServiceLinks: false
-  {{- if and $daemon .Values.hostNetwork }}
+  {{- if and $daemon (include "hearsay.isOn" .Values.hostNetwork) }}
   hostNetwork: true
   dnsPolicy: ClusterFirstWithHostNet
   {{- end }}

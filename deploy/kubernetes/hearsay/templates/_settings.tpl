@@ -71,7 +71,7 @@ A list becomes a,b and a map a=1,b=2.
 {{- $tls := .Values.tls | default dict }}
 {{- if $tls.secret }}
   {{- /* Commands in the container use the first address. */}}
-  {{- $_ := set $all "http" (printf "%s:8500,https://:8501" (ternary "127.0.0.1" "" (not $tls.plaintext))) }}
+  {{- $_ := set $all "http" (printf "%s:8500,https://:8501" (ternary "127.0.0.1" "" (not (include "hearsay.isOn" $tls.plaintext)))) }}
   {{- $_ := set $all "tls-cert" "/etc/hearsay-tls/tls.crt" }}
   {{- $_ := set $all "tls-key" "/etc/hearsay-tls/tls.key" }}
   {{- if $tls.clientCA }}{{ $_ := set $all "tls-client-ca" "/etc/hearsay-tls/ca.crt" }}{{ end }}
@@ -82,7 +82,7 @@ A list becomes a,b and a map a=1,b=2.
 {{- if not (has $acl (list "off" "log" "enforce")) }}{{ fail "acl: want off, log or enforce" }}{{ end }}
 {{- if ne $acl "off" }}
   {{- $_ := set $all "acl" $acl }}
-  {{- if .Values.aclDefaultToken }}{{ $_ := set $all "acl-default-token-file" "/etc/hearsay/default-token" }}{{ end }}
+  {{- if include "hearsay.isOn" .Values.aclDefaultToken }}{{ $_ := set $all "acl-default-token-file" "/etc/hearsay/default-token" }}{{ end }}
 {{- end }}
 {{- $etcd := include "hearsay.etcdSettings" . | fromJson }}
 {{- $all = merge $all $etcd }}

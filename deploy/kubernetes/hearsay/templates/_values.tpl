@@ -1,4 +1,12 @@
 {{- /*
+Returns "true" if a switch is on. A template's own "if" takes every string for true, even the "false" of --set-string.
+tls.clientCA does not use this template, because an upgrade from chart 0.7 would silently lose that protection.
+*/}}
+{{- define "hearsay.isOn" -}}
+{{- if and . (not (has (toString . | lower) (list "false" "no" "off" "0"))) }}true{{ end }}
+{{- end }}
+
+{{- /*
 The names of the values that the chart does not know, separated by commas. Templates can read neither values.yaml
 nor the schema, so the known names are repeated here. A test checks that none is missing.
 */}}
