@@ -46,7 +46,9 @@ type client struct {
 	Config
 	calls, streams *tlsfiles.Transport
 	login          login
-	longReads      chan struct{} // has an element for each long read
+	longReads      chan struct{}   // has an element for each long read
+	open           context.Context // ends with [Store.Run]
+	close          context.CancelFunc
 
 	mu     sync.Mutex
 	member *member
@@ -89,7 +91,9 @@ func newClient(cfg Config) *client {
 	if dialer.Dial == nil {
 		dialer.Dial = (&net.Dialer{Timeout: attemptTimeout}).DialContext
 	}
+	open, cancel := context.WithCancel(context.Background())
 	return &client{
+		open: open, close: cancel,
 		Config: cfg, member: newMember(0), login: login{busy: make(chan struct{}, 1)}, longReads: make(chan struct{}, longReadsMax),
 		calls:   dialer.Transport(&http.Transport{MaxConnsPerHost: connsMax, MaxIdleConnsPerHost: connsMax, IdleConnTimeout: time.Minute}),
 		streams: dialer.Transport(&http.Transport{DisableKeepAlives: true}),

@@ -19,6 +19,7 @@
 // These files implement [Store]:
 //
 //	store.go      the configuration, and the status for operators
+//	examine.go    the trial of each URL for hearsay doctor
 //	read.go       reads and blocking queries
 //	write.go      transactions, and the release of expired locks
 //	sessions.go   the creation, renewal and destruction of sessions

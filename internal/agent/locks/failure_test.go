@@ -24,6 +24,8 @@ const (
 	hang, hangUp, refuseDial = "hang", "hang up", "refuse dial"
 	// longList makes each read return a large first page, and hang at the second page.
 	longList = "long list"
+	// slow delays a correct response by more than outageTimeout.
+	slow = "slow"
 )
 
 // fakeEtcd has the members a and b, and no keys. It accepts each commit, and forgets it. The tests in
@@ -118,6 +120,10 @@ func (f *fakeEtcd) respond(r *http.Request) string {
 	case "":
 	case hang, hangUp:
 		return fault
+	case slow:
+		f.mu.Unlock()
+		time.Sleep(2 * outageTimeout)
+		f.mu.Lock()
 	case longList:
 		if !bytes.Contains(body, []byte(`"revision":0`)) {
 			return hang
@@ -224,7 +230,7 @@ func TestFullEtcdIsReportedUntilWritesWorkAgain(t *testing.T) {
 }
 
 func TestFailedLoginsAreRepeatedAtGrowingIntervals(t *testing.T) {
-	const outage = 10 * time.Minute
+	const outage = 3 * time.Minute
 	for fault, pause := range map[string]time.Duration{
 		"etcdserver: authentication failed": refusedPauseMax,
 		hangUp:                              silentPauseMax,
@@ -232,7 +238,7 @@ func TestFailedLoginsAreRepeatedAtGrowingIntervals(t *testing.T) {
 		withFake(t, func(t *testing.T, s *Store, f *fakeEtcd) {
 			f.fail(map[string]string{"a login": fault, "b login": fault})
 			s.etcd.login.token.Store(nil)
-			for begun := time.Now(); time.Since(begun) < outage; time.Sleep(100 * time.Millisecond) {
+			for begun := time.Now(); time.Since(begun) < outage; time.Sleep(tick) {
 				if _, _, err := s.Keys(t.Context(), Query{Key: "k"}, Blocking{}); err == nil {
 					t.Fatal("a read has succeeded without a login")
 				}
@@ -289,13 +295,56 @@ func TestLongReadsTakeTurns(t *testing.T) {
 	})
 }
 
+func TestQueuedReadsFailTogetherInAnOutage(t *testing.T) {
+	withFake(t, func(t *testing.T, s *Store, f *fakeEtcd) {
+		f.fail(map[string]string{"a": longList, "b": hang})
+		begun := time.Now()
+		var all sync.WaitGroup
+		for range 30 {
+			all.Go(func() {
+				_, _, err := s.Keys(t.Context(), Query{Key: "k", Tree: true}, Blocking{})
+				if took := time.Since(begun); !errors.Is(err, ErrUnavailable) || took > patience+outageTimeout {
+					t.Errorf("got %v after %v, want a failure after %v", err, took, patience)
+				}
+			})
+		}
+		synctest.Wait()
+		f.fail(map[string]string{"a": hang, "b": hang})
+		all.Wait()
+	})
+}
+
+func TestBusyAgentRecoversAlthoughLoginsAreSlow(t *testing.T) {
+	withFake(t, func(t *testing.T, s *Store, f *fakeEtcd) {
+		poll := func(span time.Duration) (err error) {
+			for begun := time.Now(); time.Since(begun) < span; time.Sleep(20 * time.Millisecond) {
+				_, _, err = s.Keys(t.Context(), Query{Key: "k"}, Blocking{})
+			}
+			return err
+		}
+		f.fail(map[string]string{"a": refuseDial, "b": refuseDial})
+		if poll(2*patience) == nil {
+			t.Fatal("a read has succeeded during the outage")
+		}
+		f.fail(map[string]string{"a login": slow, "b login": slow})
+		if err := poll(patience); err != nil {
+			t.Errorf("after the outage: %v", err)
+		}
+	})
+}
+
 func TestWaitingQueryHoldsNoLongList(t *testing.T) {
+	t.Run("many rows", func(t *testing.T) { testWaitingQuery(t, pageRowsMin+1, 0) })
+	t.Run("large rows", func(t *testing.T) { testWaitingQuery(t, 2, heldBytesMax) })
+}
+
+func testWaitingQuery(t *testing.T, rows, size int) {
 	withFake(t, func(t *testing.T, s *Store, _ *fakeEtcd) {
 		var reads []weak.Pointer[snapshot]
 		read := func() (*snapshot, uint64, error) {
 			n := &snapshot{rows: make(map[string]row), revision: 5}
-			for i := range pageRowsMin + 1 {
-				n.rows[fmt.Sprint(i)] = row{}
+			for i := range rows {
+				n.rows[fmt.Sprint(i)] = row{value: make([]byte, size)}
 			}
 			reads = append(reads, weak.Make(n))
 			return n, 5, nil
@@ -304,7 +353,7 @@ func TestWaitingQueryHoldsNoLongList(t *testing.T) {
 		var query sync.WaitGroup
 		query.Go(func() {
 			n, _, err := s.block(t.Context(), below(keyRows), Blocking{Index: 5, Until: until}, read)
-			if err != nil || len(n.rows) != pageRowsMin+1 {
+			if err != nil || len(n.rows) != rows {
 				t.Errorf("the response has %d rows: %v", len(n.rows), err)
 			}
 		})

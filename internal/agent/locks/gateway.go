@@ -167,12 +167,10 @@ func (c *client) read(ctx context.Context, spans []span) (map[string]row, uint64
 			rowBytes := size/len(p.Kvs) + 1
 			limit := min(len(p.Kvs)*pageGrowth, pageBytes/rowBytes+1, pageRowsMax)
 			if !hasTurn && total+limit*rowBytes > longReadBytes {
-				select {
-				case c.longReads <- struct{}{}:
-					hasTurn = true
-				case <-ctx.Done():
-					return nil, 0, ctx.Err()
+				if err := c.awaitTurn(ctx); err != nil {
+					return nil, 0, err
 				}
+				hasTurn = true
 			}
 			if p, err = c.nextPage(ctx, rest, limit, first.Header.Revision); err != nil {
 				return nil, 0, err
@@ -180,6 +178,21 @@ func (c *client) read(ctx context.Context, spans []span) (map[string]row, uint64
 		}
 	}
 	return rows, first.Header.Revision, nil
+}
+
+// awaitTurn adds an element to longReads. If etcd has failed meanwhile, all waiting reads fail at once, so that the
+// queue does not delay the news for a holder.
+func (c *client) awaitTurn(ctx context.Context) error {
+	select {
+	case c.longReads <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if _, h := c.state(); h.failingFor() >= patience {
+		<-c.longReads
+		return fmt.Errorf("%w: %w", ErrUnavailable, h.failure)
+	}
+	return nil
 }
 
 // addRows adds the rows of a page to a map. It returns the name of the last row, and the size of the page.

@@ -19,6 +19,8 @@ const (
 	refusedPauseMax = 30 * time.Second
 )
 
+var errLoginLate = errors.New("no response to the login in time")
+
 // login holds the auth token that all requests share.
 type login struct {
 	token  atomic.Pointer[string] // nil if a login is due; empty if etcd needs none
@@ -62,7 +64,8 @@ func (c *client) authenticated(ctx context.Context, m *member, req request) (*re
 	}
 }
 
-// token returns the auth token, and logs in if there is none.
+// token returns the auth token, and logs in if there is none. The login continues if the caller gives up, because
+// during an outage a request has less time than a login may need.
 func (c *client) token(ctx context.Context, m *member) (*string, error) {
 	if c.User == "" {
 		return new(""), nil
@@ -70,24 +73,33 @@ func (c *client) token(ctx context.Context, m *member) (*string, error) {
 	l := &c.login
 	select {
 	case l.busy <- struct{}{}:
-		defer func() { <-l.busy }()
 	case <-ctx.Done():
-		return nil, errors.New("no response to the login in time")
+		return nil, errLoginLate
 	}
 	if token := l.token.Load(); token != nil {
+		<-l.busy
 		return token, nil
 	}
-	token, err := c.logInUnlessPaused(ctx, m)
-	if err != nil {
-		return nil, err
+	token, done := new(""), make(chan error, 1)
+	go func() {
+		var err error
+		if *token, err = c.logInUnlessPaused(m); err == nil {
+			l.failed.Clear()
+			l.token.Store(token)
+		}
+		<-l.busy
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return token, err
+	case <-ctx.Done():
+		return nil, errLoginLate
 	}
-	l.failed.Clear()
-	l.token.Store(&token)
-	return &token, nil
 }
 
 // logInUnlessPaused repeats the member's last error during a pause. A new password ends the pause.
-func (c *client) logInUnlessPaused(ctx context.Context, m *member) (token string, err error) {
+func (c *client) logInUnlessPaused(m *member) (token string, err error) {
 	password, err := c.Password()
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", errToken, err)
@@ -97,11 +109,12 @@ func (c *client) logInUnlessPaused(ctx context.Context, m *member) (token string
 	if last.password == password && time.Now().Before(last.until) {
 		return "", last.err
 	}
+	ctx, cancel := context.WithTimeout(c.open, attemptTimeout)
+	defer cancel()
 	var sent atomic.Bool
 	trace := &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }}
 	token, err = c.logIn(httptrace.WithClientTrace(ctx, trace), m, password)
-	callerGaveUp := errors.Is(ctx.Err(), context.Canceled)
-	if err != nil && sent.Load() && !callerGaveUp {
+	if err != nil && sent.Load() {
 		c.login.failed.Store(m.index, last.next(password, err))
 	}
 	return token, err

@@ -17,6 +17,8 @@ const (
 	aheadMax = time.Second
 	// readsMax bounds how often a read begins again because a compaction has overtaken its pages.
 	readsMax = 3
+	// heldBytesMax bounds the values that a blocking query keeps while it waits.
+	heldBytesMax = 64 << 10
 )
 
 // Blocking makes a read wait until its index is larger than Index. The zero value does not wait.
@@ -78,7 +80,7 @@ func (s *Store) block(ctx context.Context, where span, b Blocking, read func() (
 	n, index, err := read()
 	first := index // an index that goes back after a restore of etcd also ends the wait
 	for isOver := index > b.Index; err == nil && index == first && !isOver; {
-		if len(n.rows) > pageRowsMin { // a waiting query holds no long list
+		if n.isLong() { // a waiting query holds no long list
 			n = &snapshot{revision: n.revision}
 		}
 		pause := recheck
@@ -105,6 +107,15 @@ func (s *Store) block(ctx context.Context, where span, b Blocking, read func() (
 		}
 	}
 	return n, index, err
+}
+
+// isLong reports whether a blocking query should drop the snapshot while it waits.
+func (n *snapshot) isLong() bool {
+	size := 0
+	for _, r := range n.rows {
+		size += len(r.value)
+	}
+	return len(n.rows) > pageRowsMin || size > heldBytesMax
 }
 
 // load returns a snapshot in which no key is held by an expired session. Whoever reads such a key frees it, so no

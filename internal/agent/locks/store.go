@@ -104,6 +104,7 @@ func (s *Store) Run(ctx context.Context) {
 		}
 	})
 	keeper.Wait()
+	s.etcd.close()
 	s.watches.closeIf(func(*watch) bool { return true })
 	s.etcd.calls.CloseIdleConnections()
 }
@@ -130,47 +131,6 @@ func (s *Store) probe(ctx context.Context) {
 	if err == nil && h.refusal != nil && s.initialize(ctx) == nil { // a full etcd refuses only writes
 		s.etcd.setRefusal(nil)
 	}
-}
-
-// Examine contacts etcd for an operator, and returns the current [Status.Failure]. If requests work, it also tries
-// each URL, because requests use a spare URL only after a failure. It returns an error for each URL that is unusable.
-func (s *Store) Examine(ctx context.Context) (failure string, unusable error) {
-	s.etcd.login.failed.Clear() // the operator may have just corrected the user
-	s.probe(ctx)
-	if failure := s.Status().Failure; failure != "" {
-		return failure, nil
-	}
-	errs := make([]error, len(s.cfg.URLs))
-	var all sync.WaitGroup
-	for i := range errs {
-		all.Go(func() {
-			m := &member{index: i}
-			if err := s.tryMember(ctx, m); isRefusal(err) {
-				errs[i] = fmt.Errorf("%s: %w", s.cfg.URLs[i], err)
-			} else if err != nil {
-				errs[i] = s.etcd.explain(m, err)
-			}
-		})
-	}
-	all.Wait()
-	return "", errors.Join(errs...)
-}
-
-// tryMember checks that a member responds, and that it has the same data as the member in use.
-func (s *Store) tryMember(ctx context.Context, m *member) error {
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
-	defer cancel()
-	body := object{"success": []object{s.etcd.pageRequest(only(idRow), 1, 0)}}
-	r, err := s.etcd.authenticated(ctx, m, request{path: txnPath, body: body, pages: 1})
-	if err != nil {
-		return err
-	}
-	rows := make(map[string]row)
-	s.etcd.addRows(rows, r.Responses[0].Page)
-	if id := s.id.Load(); id != nil && *id != string(rows[idRow].value) {
-		return errors.New("this member belongs to another etcd")
-	}
-	return nil
 }
 
 // initialize writes the format and the ID, unless the root already has a format.

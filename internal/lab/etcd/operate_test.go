@@ -121,6 +121,22 @@ func TestDoctorTriesEachURLOfEachAgent(t *testing.T) {
 		`"etcd-url-unusable"[^}]*on b, `+closed+`: [^}]*; `+foreign+`: this member belongs to another etcd`)
 }
 
+func TestDoctorLeavesTheAgentOnItsEtcd(t *testing.T) {
+	options := Options{Flags: []string{"--bcrypt-cost=4"}}
+	own, foreign := cluster(t, options), Start(t, options)
+	for range 200 { // an etcd blocks on a token with a higher Raft index than its own
+		foreign.Call("kv/put", Object{"key": []byte("any")})
+	}
+	own.RequireLogin("hearsay", "password", locks.DefaultRoot)
+	foreign.RequireLogin("hearsay", "password", locks.DefaultRoot)
+	cfg := config("a", append(own.URLs(), foreign.URLs()...))
+	cfg.EtcdUser, cfg.EtcdPasswordFile = "hearsay", secretFile(t, "password")
+	a := start(t, cfg)
+	a.want("PUT kv/l/k", "mine", yes)
+	a.want("POST hearsay/doctor", "{}", foreign.URLs()[0]+": this member belongs to another etcd")
+	a.want("GET kv/l/k?raw", "", "^200 mine$")
+}
+
 // The remaining tests need no etcd.
 
 func TestAgentWorksAndRefusesBadRequestsWhileEtcdIsDown(t *testing.T) {
