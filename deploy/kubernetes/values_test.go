@@ -61,7 +61,7 @@ func TestSchemaAcceptsLooselyTypedValues(t *testing.T) {
 func TestTheStringFalseTurnsASwitchOff(t *testing.T) {
 	for name, others := range map[string]string{"hostNetwork": "", "aclDefaultToken": "acl=enforce", "tls.plaintext": "tls.secret=own"} {
 		render := func(flag string) string {
-			text, err := helm(t, "template", "hearsay", "hearsay", "--set="+others, flag)
+			text, err := helm(t, "template", "hearsay", "hearsay", "--set="+others, "--set-string=tls.clientCA=false", flag)
 			must(t, err)
 			return text
 		}

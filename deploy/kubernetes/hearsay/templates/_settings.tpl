@@ -75,7 +75,7 @@ A list becomes a,b and a map a=1,b=2.
   {{- $_ := set $all "tls-cert" "/etc/hearsay-tls/tls.crt" }}
   {{- $_ := set $all "tls-key" "/etc/hearsay-tls/tls.key" }}
   {{- if $tls.clientCA }}{{ $_ := set $all "tls-client-ca" "/etc/hearsay-tls/ca.crt" }}{{ end }}
-{{- else if $tls.clientCA }}
+{{- else if include "hearsay.isOn" $tls.clientCA }}
   {{- fail "tls.clientCA needs tls.secret" }}
 {{- end }}
 {{- $acl := get $given "acl" | default .Values.acl | default "off" | toString | lower }}

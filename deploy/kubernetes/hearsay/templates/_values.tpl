@@ -1,6 +1,6 @@
 {{- /*
 Returns "true" if a switch is on. A template's own "if" takes every string for true, even the "false" of --set-string.
-tls.clientCA does not use this template, because an upgrade from chart 0.7 would silently lose that protection.
+With TLS, tls.clientCA does not use this template, because an upgrade from chart 0.7 would silently lose that protection.
 */}}
 {{- define "hearsay.isOn" -}}
 {{- if and . (not (has (toString . | lower) (list "false" "no" "off" "0"))) }}true{{ end }}
