@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
@@ -140,12 +141,14 @@ const notText = "\xff"
 // publishEtcd keeps the store's identity in the node's metadata, until the agent is closed.
 func (a *Agent) publishEtcd() {
 	var published []byte
-	sleep.Every(a.ctx, problem.Every, func() {
+	publish := func() {
 		value, _ := json.Marshal(a.locks.Status().Identity) // it has only strings
 		if !bytes.Equal(value, published) && a.publishOwn(services.EtcdKey, append([]byte(notText), value...)) == nil {
 			published = value
 		}
-	})
+	}
+	publish()
+	sleep.Every(a.ctx, problem.Every, publish)
 }
 
 // seeEtcd returns what is wrong with the store for locks.
@@ -184,10 +187,17 @@ func (a *Agent) etcdMetrics() (up bool, requests map[string]uint64) {
 	return status.Failure == "" && status.Store != "", status.Requests
 }
 
-// examineEtcd tries etcd for the doctor. An agent without clients would not notice an outage otherwise.
-func (a *Agent) examineEtcd(ctx context.Context) (failure string, unusable error) {
+// examineEtcd tries etcd for the doctor. An agent without clients would not notice an outage otherwise. Unlike the
+// list of problems, it does not wait to see whether a fault lasts.
+func (a *Agent) examineEtcd(ctx context.Context) map[api.ProblemCode]string {
 	if a.locks == nil {
-		return "", nil
+		return nil
 	}
-	return a.locks.Examine(ctx)
+	faults := make(map[api.ProblemCode]string)
+	if err := a.locks.Examine(ctx); err != nil {
+		faults[api.FindingEtcdURLUnusable] = err.Error()
+	}
+	seen := a.seeEtcd()
+	faults[api.ProblemEtcdFailing], faults[api.ProblemEtcdSettingsDiffer] = seen.Failure, seen.Disagreement()
+	return faults
 }

@@ -53,8 +53,8 @@ type Doctor struct {
 	Ended    func() []api.EndedProblem    // may be nil
 	// Recheck returns why the next start of this agent would fail. It may be nil.
 	Recheck func() error
-	// Etcd returns why this agent cannot use its etcd, or else which of its URLs are unusable. It may be nil.
-	Etcd func(context.Context) (failure string, unusable error)
+	// Etcd tries this agent's etcd, and returns the cause of each fault. An empty cause is no fault. It may be nil.
+	Etcd func(context.Context) map[api.ProblemCode]string
 }
 
 // Diagnose makes the trials, and returns their findings with the problems that agents report. It

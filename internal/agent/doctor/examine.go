@@ -36,9 +36,8 @@ type report struct {
 	Disk  DiskResult `json:"disk,omitzero"`
 	// Start is the first reason why the agent would not start again.
 	Start string `json:"start,omitempty"`
-	// Etcd says why the agent cannot use its etcd. EtcdURLs says which of the URLs of a working etcd are unusable.
-	Etcd     string `json:"etcd,omitempty"`
-	EtcdURLs string `json:"etcd_urls,omitempty"`
+	// Etcd has the cause of each fault of the agent's etcd.
+	Etcd map[api.ProblemCode]string `json:"etcd,omitempty"`
 
 	clocks map[string]time.Duration // how far clocks are ahead of this agent's, by name; not sent
 }
@@ -125,10 +124,11 @@ func (d *Doctor) examine(ctx context.Context, sample []hearsay.Member) *report {
 	}
 	if d.Etcd != nil {
 		all.Go(func() {
-			failure, unusable := d.Etcd(ctx)
-			r.Etcd = fmt.Sprintf("%.*s", etcdMax, failure)
-			if unusable != nil {
-				r.EtcdURLs = fmt.Sprintf("%.*s", etcdMax, strings.ReplaceAll(unusable.Error(), "\n", "; "))
+			r.Etcd = make(map[api.ProblemCode]string)
+			for code, cause := range d.Etcd(ctx) {
+				if cause != "" {
+					r.Etcd[code] = fmt.Sprintf("%.*s", etcdMax, strings.ReplaceAll(cause, "\n", "; "))
+				}
 			}
 		})
 	}

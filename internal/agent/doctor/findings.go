@@ -79,16 +79,13 @@ func startFindings(sample []hearsay.Member, reports []*report) (findings []api.F
 // etcdFindings joins the agents that have the same trouble with etcd.
 func etcdFindings(sample []hearsay.Member, reports []*report) []api.Finding {
 	var found []api.AgentProblem
-	add := func(name string, code api.ProblemCode, severity, cause string) {
-		if cause != "" {
-			remedy := (&problem.Kind{Code: code}).Remedy()
-			found = append(found, api.AgentProblem{Node: name, Code: code, Severity: severity, Cause: cause, Remedy: remedy})
-		}
-	}
 	for i, r := range reports {
-		if r != nil {
-			add(sample[i].Name, api.ProblemEtcdFailing, api.SeverityCritical, r.Etcd)
-			add(sample[i].Name, api.FindingEtcdURLUnusable, api.SeverityWarning, r.EtcdURLs)
+		if r == nil {
+			continue
+		}
+		for code, cause := range r.Etcd {
+			remedy := (&problem.Kind{Code: code}).Remedy()
+			found = append(found, api.AgentProblem{Node: sample[i].Name, Code: code, Cause: cause, Remedy: remedy})
 		}
 	}
 	findings := problemFindings(found)
@@ -190,7 +187,7 @@ func versionFindings(names map[string][]string) []api.Finding {
 func withoutRepeats(problems []api.AgentProblem, findings []api.Finding) []api.AgentProblem {
 	return slices.DeleteFunc(slices.Clone(problems), func(p api.AgentProblem) bool {
 		isSame := func(f api.Finding) bool { return f.Code == p.Code && slices.Contains(f.Members, p.Node) }
-		isTried := p.Code == api.FindingCannotStart || p.Code == api.ProblemEtcdFailing
+		isTried := slices.Contains([]api.ProblemCode{api.FindingCannotStart, api.ProblemEtcdFailing, api.ProblemEtcdSettingsDiffer}, p.Code)
 		return isTried && slices.ContainsFunc(findings, isSame)
 	})
 }

@@ -8,13 +8,13 @@ import (
 	"sync"
 )
 
-// Examine contacts etcd for an operator, and returns the current [Status.Failure]. If requests work, it also tries
-// each URL, because requests use a spare URL only after a failure. It returns an error for each URL that is unusable.
-func (s *Store) Examine(ctx context.Context) (failure string, unusable error) {
+// Examine contacts etcd for an operator, so that [Store.Status] is current. If requests work, it also tries each
+// URL, because requests use a spare URL only after a failure. It returns an error for each URL that is unusable.
+func (s *Store) Examine(ctx context.Context) error {
 	s.etcd.login.failed.Clear() // the operator may have just corrected the user
 	s.probe(ctx)
-	if failure := s.Status().Failure; failure != "" {
-		return failure, nil
+	if s.Status().Failure != "" {
+		return nil
 	}
 	errs := make([]error, len(s.cfg.URLs))
 	var all sync.WaitGroup
@@ -29,7 +29,7 @@ func (s *Store) Examine(ctx context.Context) (failure string, unusable error) {
 		})
 	}
 	all.Wait()
-	return "", errors.Join(errs...)
+	return errors.Join(errs...)
 }
 
 // tryMember checks that a member responds, and that it has the same data as the member in use. It never changes the

@@ -302,7 +302,7 @@ func storeNearlyFull(s *Sight) finding {
 }
 
 func etcdSettingsDiffer(s *Sight) finding {
-	return foundIf(len(s.Etcd.Differing) > 0, "agents disagree about which keys are in which etcd: %s", listed(s.Etcd.Differing))
+	return finding{cause: s.Etcd.Disagreement()}
 }
 
 func etcdHidesKeys(s *Sight) finding {

@@ -106,6 +106,14 @@ type Etcd struct {
 	Hiding    []string // the prefixes below which there are gossiped keys
 }
 
+// Disagreement describes the members with other settings. It is empty if there are none.
+func (e *Etcd) Disagreement() string {
+	if len(e.Differing) == 0 {
+		return ""
+	}
+	return "agents disagree about which keys are in which etcd: " + listed(e.Differing)
+}
+
 // Busy has the oldest operation that is under way on each resource; zero if there is none.
 type Busy struct {
 	Agent hang.Operation // reads of the node and the catalog

@@ -97,7 +97,9 @@ func TestDifferentSettingsAreOnlyReported(t *testing.T) {
 	root.EtcdRoot, prefixes.EtcdPrefixes, same.EtcdPrefixes = "other/", []string{"m/"}, []string{"l/more/", "l/"}
 	a.want("PUT kv/l/k", "", yes)
 	start(t, config("b", Start(t, Options{}).URLs(), a))
-	start(t, root).want("GET kv/l/k", "", "^404")
+	c := start(t, root)
+	c.want("GET kv/l/k", "", "^404")
+	c.await("POST hearsay/doctor", "{}", `"etcd-settings-differ"[^}]*on c, [^}]*a has etcd-root[^}]*"reported":false`)
 	start(t, prefixes).want("PUT kv/l/k?cas=0", "", `^501.*outside its --etcd-prefixes \(m/\)`)
 	start(t, same).want("GET kv/l/k", "", "^200")
 	a.await("GET hearsay/problems", "", `etcd-settings-differ.*: b has another etcd.*, c has etcd-root.*, d has etcd-prefixes \S+ instead of \S+,"since"`)
