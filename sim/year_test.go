@@ -201,7 +201,7 @@ func (f *fleet) weigh(host int) load {
 			store += size
 		case field == "broadcast.links.byID":
 			links += size
-		case field != "broadcast.heard.ended": // it fills up to 4,096 senders
+		case field != "dedup.Endings.list": // it fills up to 4,096 senders
 			memory += size
 		}
 	}
