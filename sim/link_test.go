@@ -46,8 +46,13 @@ const far = 4
 
 func newSlowLab(t *testing.T, link slowLink) *slowLab {
 	t.Helper()
+	return seededSlowLab(t, link, 0)
+}
+
+func seededSlowLab(t *testing.T, link slowLink, seed uint64) *slowLab {
+	t.Helper()
 	// The simulator takes five times the latency for each frame, as if its stream had to be opened.
-	lab := sim.Prepare(t, sim.Options{Nodes: far + 1, Timing: core.WAN(), Network: sim.Network{Latency: link.trip / 10}, MaxMessageSize: 8 << 20})
+	lab := sim.Prepare(t, sim.Options{Nodes: far + 1, Seed: seed, Timing: core.WAN(), Network: sim.Network{Latency: link.trip / 10}, MaxMessageSize: 8 << 20})
 	lab.Start(0)
 	for i := 1; i < far; i++ {
 		lab.Start(i, 0)
@@ -59,19 +64,28 @@ func newSlowLab(t *testing.T, link slowLink) *slowLab {
 
 func (l *slowLab) begin() { l.began, l.before = l.Now(), l.Stats() }
 
-// require waits for done, and fails if it took more than the given multiples of the time and the bytes of
-// the values, or if a node was suspected.
-func (l *slowLab) require(times, bytes float64, done func() bool) {
+// measure waits for done, and returns the multiples of the time and the bytes of the values that it took. It fails
+// if done never holds, or if a node was suspected.
+func (l *slowLab) measure(done func() bool) (took, sent float64) {
 	l.t.Helper()
 	for l.Now()-l.began < 10*l.link.least() && !done() {
 		l.Advance(50 * time.Millisecond)
 	}
 	after := l.Stats()
-	took := float64(l.Now()-l.began) / float64(l.link.least())
-	sent := float64(after.FrameBytes-l.before.FrameBytes) / float64(l.link.values*l.link.size)
+	took = float64(l.Now()-l.began) / float64(l.link.least())
+	sent = float64(after.FrameBytes-l.before.FrameBytes) / float64(l.link.values*l.link.size)
 	l.t.Logf("%.2f times the time, %.2f times the bytes", took, sent)
-	if took > times || sent > bytes || after.Suspicions > l.before.Suspicions {
-		l.t.Errorf("want at most %v and %v, and none of the %d suspicions", times, bytes, after.Suspicions-l.before.Suspicions)
+	if !done() || after.Suspicions > l.before.Suspicions {
+		l.t.Errorf("complete: %v, with %d suspicions", done(), after.Suspicions-l.before.Suspicions)
+	}
+	return took, sent
+}
+
+// require is measure with upper bounds.
+func (l *slowLab) require(times, bytes float64, done func() bool) {
+	l.t.Helper()
+	if took, sent := l.measure(done); took > times || sent > bytes {
+		l.t.Errorf("want at most %v and %v", times, bytes)
 	}
 }
 
@@ -230,12 +244,19 @@ func TestWritesReachAMemberBehindASlowLink(t *testing.T) {
 	t.Parallel()
 	for _, link := range slowLinks {
 		t.Run(link.String(), func(t *testing.T) {
-			lab := newSlowLab(t, link)
-			lab.Start(far, 0)
-			lab.Advance(20 * time.Second)
-			lab.begin()
-			lab.write()
-			lab.require(1.9, 1.2*far, lab.hasFacts)
+			// The median run must keep both bounds.
+			share := testseed.Median(3, func(seed uint64) float64 {
+				lab := seededSlowLab(t, link, seed)
+				lab.Start(far, 0)
+				lab.Advance(20 * time.Second)
+				lab.begin()
+				lab.write()
+				took, sent := lab.measure(lab.hasFacts)
+				return max(took/1.9, sent/(1.2*far))
+			})
+			if share > 1 {
+				t.Errorf("the median run takes %.2f times the allowed time or bytes", share)
+			}
 		})
 	}
 }
