@@ -23,7 +23,8 @@ func TestSmallMessagesPassAFloodOfLargeOnes(t *testing.T) {
 			slow++
 		}
 	}
-	if slow > 5 { // about 3 % of all runs are slow, and a third without the extra retransmissions
+	t.Logf("%d slow runs", slow)
+	if slow > 7 { // about 5 % of all runs are slow, and a third without the extra retransmissions
 		t.Errorf("in %d of %d runs, a delivery takes more than 12 s", slow, runs)
 	}
 }

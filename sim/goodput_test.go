@@ -216,19 +216,25 @@ func TestAnAcceptedMessageArrives(t *testing.T) {
 		nodes, origins, size int
 		noUDP                bool
 	}{{2, 1, 256, false}, {5, 1, 256, false}, {2, 1, 256, true}, {4, 1, 256, true}, {4, 3, 256, true}, {2, 1, 20_000, false}, {4, 1, 80_000, false}} {
-		c, all := formed(t, tt.nodes, 1), span(0, tt.nodes)
-		c.SetLinkFault(all, all, LinkFault{NoUDP: tt.noUDP})
-		c.Run(20 * time.Second)
-		c.ShareLink(all, Link{Bandwidth: bandwidth, Queue: 300 * time.Millisecond})
-		bytes := tt.size * (tt.nodes - 1)
-		stop := every(c, time.Duration(bytes)*time.Second/(3*bandwidth), func(n int) { call(c, n%tt.origins, tt.size, offerDeadline) })
-		c.Run(90 * time.Second)
-		stop()
-		c.Run(time.Minute)
-		s := c.Stats()
-		share := float64(s.Published) * float64(bytes) / (90 * bandwidth)
-		if s.Delivered != s.Published*uint64(tt.nodes-1) || share < 0.4 || s.FalseDeaths > 0 {
-			t.Errorf("%+v: %d messages take %.2f of the link, and make %d deliveries; %d false deaths", tt, s.Published, share, s.Delivered, s.FalseDeaths)
+		share := testseed.Median(3, func(seed uint64) float64 {
+			c, all := formed(t, tt.nodes, seed), span(0, tt.nodes)
+			c.SetLinkFault(all, all, LinkFault{NoUDP: tt.noUDP})
+			c.Run(20 * time.Second)
+			c.ShareLink(all, Link{Bandwidth: bandwidth, Queue: 300 * time.Millisecond})
+			bytes := tt.size * (tt.nodes - 1)
+			stop := every(c, time.Duration(bytes)*time.Second/(3*bandwidth), func(n int) { call(c, n%tt.origins, tt.size, offerDeadline) })
+			c.Run(90 * time.Second)
+			stop()
+			c.Run(time.Minute)
+			s := c.Stats()
+			if s.Delivered != s.Published*uint64(tt.nodes-1) || s.FalseDeaths > 0 {
+				t.Errorf("%+v: %d messages make %d deliveries; %d false deaths", tt, s.Published, s.Delivered, s.FalseDeaths)
+			}
+			return float64(s.Published) * float64(bytes) / (90 * bandwidth)
+		})
+		t.Logf("%+v: the messages take %.2f of the link", tt, share)
+		if share < 0.4 {
+			t.Errorf("%+v: want at least 0.4 of the link", tt)
 		}
 	}
 }

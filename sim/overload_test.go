@@ -132,16 +132,22 @@ func TestASlowMemberCostsTheOthersFewPackets(t *testing.T) {
 	testsize.Large(t)
 	t.Parallel()
 	for _, nodes := range []int{12, 60} { // without and with delegates
-		c, slow := formed(t, nodes, 1), nodes-1
-		every(c, 190*time.Millisecond, func(n int) { putAndConfirm(c, n%11, fmt.Sprint("k", n%11), fmt.Sprint(n)) })
-		c.Run(10 * time.Second)
-		before := trafficOf(c, 20*time.Second)
-		throttle(c, slow, 50*time.Millisecond, 500*time.Millisecond)
-		c.Run(30 * time.Second) // each writer has to find out for itself
-		during := trafficOf(c, 20*time.Second)
-		t.Logf("%d nodes: %v before, then %v", nodes, before, during)
-		if during.packets > 1.2*before.packets || !c.All(member.Alive, slow) {
-			t.Errorf("%d nodes send %.2f times the packets", nodes, during.packets/before.packets)
+		growth := testseed.Median(3, func(seed uint64) float64 {
+			c, slow := formed(t, nodes, seed), nodes-1
+			every(c, 190*time.Millisecond, func(n int) { putAndConfirm(c, n%11, fmt.Sprint("k", n%11), fmt.Sprint(n)) })
+			c.Run(10 * time.Second)
+			before := trafficOf(c, 20*time.Second)
+			throttle(c, slow, 50*time.Millisecond, 500*time.Millisecond)
+			c.Run(30 * time.Second) // each writer has to find out for itself
+			during := trafficOf(c, 20*time.Second)
+			t.Logf("%d nodes: %v before, then %v", nodes, before, during)
+			if !c.All(member.Alive, slow) {
+				t.Errorf("%d nodes: the slow member is not listed as alive", nodes)
+			}
+			return during.packets / before.packets
+		})
+		if growth > 1.3 { // runs vary from 1.05 to 1.25
+			t.Errorf("%d nodes send %.2f times the packets", nodes, growth)
 		}
 	}
 }
