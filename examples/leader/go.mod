@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20270103061409-748d366ff24d
+	github.com/hearsay-gossip/hearsay v0.0.0-20270103103444-379d09a07796
 )
 
 require (
