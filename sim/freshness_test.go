@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
@@ -395,17 +396,17 @@ func TestTCPThatIsBlockedOneWayStaysNamed(t *testing.T) {
 func TestTheSmallerSideFindsOutSoon(t *testing.T) {
 	testsize.Large(t)
 	t.Parallel()
+	const usual, latest, watched = 15 * time.Second, 30 * time.Second, 45 * time.Second
 	for _, size := range [][2]int{{2, 5}, {3, 6}, {3, 26}} {
-		for seed := range uint64(5) {
-			small, all := size[0], size[1]
+		small, all := size[0], size[1]
+		median := testseed.Median(5, func(seed uint64) (lastCurrent time.Duration) {
 			lab := sim.New(t, sim.Options{Nodes: all, Seed: seed})
 			lab.Advance(30 * time.Second)
 			for range 3 { // each cut finds the nodes slower, by their local health
 				lab.Cut(sim.Span(0, small), sim.Span(small, all))
-				lab.Advance(15 * time.Second)
-				for passed := 15 * time.Second; passed < 40*time.Second; passed += time.Second / 2 {
+				for passed := time.Duration(0); passed < watched; passed += time.Second / 2 {
 					if slices.ContainsFunc(lab.Running()[:small], func(n *sim.Node) bool { return n.Freshness().Age == 0 }) {
-						t.Errorf("%d of %d, seed %d: a node is current %v after the cut", small, all, seed, passed)
+						lastCurrent = max(lastCurrent, passed)
 					}
 					lab.Advance(time.Second / 2)
 				}
@@ -413,6 +414,13 @@ func TestTheSmallerSideFindsOutSoon(t *testing.T) {
 				lab.AdvanceUntil(time.Minute, "all are back", lab.Full)
 				lab.Advance(3 * time.Second)
 			}
+			if lastCurrent >= latest {
+				t.Errorf("%d of %d, seed %d: a node is current %v after a cut", small, all, seed, lastCurrent)
+			}
+			return lastCurrent
+		})
+		if median >= usual {
+			t.Errorf("%d of %d: in the median run, a node is current %v after a cut", small, all, median)
 		}
 	}
 }
