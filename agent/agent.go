@@ -310,7 +310,7 @@ func (a *Agent) serve(at listeners, token string) error {
 		Catalog: a.catalog, SaveServices: a.disk.saveServices, Reload: a.onReload(), Log: a.log, Keys: keys,
 		ListLeft: a.cfg.ListLeft, Hosts: a.cfg.HTTPHosts, RequireToken: a.cfg.RequireToken, Pprof: a.cfg.Pprof, Demo: a.cfg.Demo,
 		Tokens: a.tokens, Audit: a.audit, ConnsPerClient: a.cfg.HTTPMaxConnsPerClient, WriteNetworks: writers,
-		Federation: a.federation, Queries: a.queries, Locks: a.locks, Diagnose: a.doctor.Diagnose, Proof: proof,
+		Federation: a.federation, Queries: a.queries, Diagnose: a.doctor.Diagnose, Proof: proof,
 		Freshness: a.node.Freshness, MaxStale: a.cfg.MaxStale, KVCopies: a.cfg.kvCopies(), StrictChecks: a.cfg.StrictChecks,
 	})
 	a.http.SetToken(token)

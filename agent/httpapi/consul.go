@@ -147,7 +147,7 @@ const etcdAdvice = "; an agent with --etcd serves sessions, and supports this fo
 
 // prefixAdvice ends the refusal of a conditional write to a gossiped key.
 func (b *backend) prefixAdvice() string {
-	if prefixes := b.cfg.Locks.Prefixes(); prefixes != nil {
+	if prefixes := b.etcd.Prefixes(); prefixes != nil {
 		return "; this agent has --etcd, but the key is outside its --etcd-prefixes (" + prefixes.String() + ")"
 	}
 	return etcdAdvice
@@ -172,7 +172,7 @@ var lacking = []struct{ feature, paths, reason string }{
 func (s *Server) unsupported(w http.ResponseWriter, r *http.Request) error {
 	path := strings.TrimPrefix(r.URL.Path, consulPath)
 	switch {
-	case s.cfg.Locks != nil:
+	case s.etcd != nil:
 	case strings.HasPrefix(path+"/", "session/"):
 		return withNote(lacks(w, "sessions", "a lock needs agreement on who holds it"), etcdAdvice)
 	case path == "txn":

@@ -52,7 +52,7 @@ func (s *Server) serveKV(w http.ResponseWriter, r *http.Request) error {
 				e = new(*e)
 				e.from = searchedFacts
 			}
-			if s.cfg.Locks != nil {
+			if s.etcd != nil {
 				e = etcdKV{s.backend}.divert(e, r)
 			}
 			return s.handle(e, w, r)

@@ -24,7 +24,7 @@ type etcdKV struct{ *backend }
 
 // divert returns the endpoint for a request below [api.KVPath]. That is gossip, unless the request involves keys in etcd.
 func (h etcdKV) divert(gossip *endpoint, r *http.Request) *endpoint {
-	key, prefixes := r.PathValue("key"), h.cfg.Locks.Prefixes()
+	key, prefixes := r.PathValue("key"), h.etcd.Prefixes()
 	to := func(serve handler, from source) *endpoint {
 		e := *gossip
 		e.serve, e.from = serve, from
@@ -71,7 +71,7 @@ func (k *kvRead) etcdQuery() locks.Query {
 // mayFind reports whether a read of a key may have a result. If etcd fails, the request that follows reports it.
 func (h etcdKV) mayFind(r *http.Request, key string) bool {
 	q := locks.Query{Key: key, Tree: kvReadOf(r.URL.Query(), key).many, KeysOnly: true}
-	pairs, _, err := h.cfg.Locks.Keys(r.Context(), q, locks.Blocking{})
+	pairs, _, err := h.etcd.Keys(r.Context(), q, locks.Blocking{})
 	return err != nil || slices.ContainsFunc(pairs, callerOf(r).seesPair)
 }
 
@@ -92,8 +92,8 @@ func (h etcdKV) read(w http.ResponseWriter, r *http.Request) error {
 	defer stop()
 	var pairs []locks.Pair
 	var index uint64
-	if h.cfg.Locks.Prefixes().Cover(read.key) {
-		pairs, index, err = h.cfg.Locks.Keys(r.Context(), read.etcdQuery(), blocking)
+	if h.etcd.Prefixes().Cover(read.key) {
+		pairs, index, err = h.etcd.Keys(r.Context(), read.etcdQuery(), blocking)
 	} else {
 		pairs, index, err = h.readBoth(r.Context(), &read, blocking, stop)
 	}
@@ -107,7 +107,7 @@ func (h etcdKV) read(w http.ResponseWriter, r *http.Request) error {
 // readBoth returns a list with the keys of both stores. Its index is the sum of their indexes, so it grows with each.
 func (h etcdKV) readBoth(ctx context.Context, read *kvRead, blocking locks.Blocking, stop func()) ([]locks.Pair, uint64, error) {
 	facts := view.ByValue(h.facts(ctx))
-	pairs, index, err := h.cfg.Locks.Keys(ctx, read.etcdQuery(), locks.Blocking{})
+	pairs, index, err := h.etcd.Keys(ctx, read.etcdQuery(), locks.Blocking{})
 	before := facts.Snapshot()
 	if sum := index + read.index(before); err == nil && sum <= blocking.Index {
 		if sum < blocking.Index {
@@ -122,7 +122,7 @@ func (h etcdKV) readBoth(ctx context.Context, read *kvRead, blocking locks.Block
 			stop()
 		}()
 		blocking.Index = index
-		pairs, index, err = h.cfg.Locks.Keys(ctx, read.etcdQuery(), blocking)
+		pairs, index, err = h.etcd.Keys(ctx, read.etcdQuery(), blocking)
 	}
 	if err != nil {
 		return nil, 0, err
@@ -175,7 +175,7 @@ func (h etcdKV) write(w http.ResponseWriter, r *http.Request) error {
 	} else if hasStraySlash(r) && !h.mayFind(r, op.Key) && h.mayFind(r, withoutStraySlashes(op.Key)) {
 		return errDeletesOtherKey
 	}
-	out, err := h.cfg.Locks.Transact(r.Context(), []locks.Op{op})
+	out, err := h.etcd.Transact(r.Context(), []locks.Op{op})
 	if out.Failures != nil && out.Failures[0].NoSession { // Patroni matches the beginning of this text
 		return refuse(http.StatusInternalServerError, api.ReasonNotFound, "invalid session "+quote(op.Session))
 	}

@@ -35,12 +35,12 @@ func withOptionalBody(serve handler) handler {
 }
 
 func (h *consulSessions) create(w http.ResponseWriter, r *http.Request, wanted locks.SessionRequest) error {
-	id, err := h.cfg.Locks.Create(r.Context(), &wanted, sessionPermit(r))
+	id, err := h.etcd.Create(r.Context(), &wanted, sessionPermit(r))
 	return reply(w, createdSession{id}, err)
 }
 
 func (h *consulSessions) renew(w http.ResponseWriter, r *http.Request) error {
-	session, err := h.cfg.Locks.Renew(r.Context(), r.PathValue("id"), sessionPermit(r))
+	session, err := h.etcd.Renew(r.Context(), r.PathValue("id"), sessionPermit(r))
 	if err == nil && session == nil {
 		return refuse(http.StatusNotFound, api.ReasonNotFound, "Session id '"+strings.Trim(quote(r.PathValue("id")), `"`)+"' not found")
 	}
@@ -48,7 +48,7 @@ func (h *consulSessions) renew(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *consulSessions) destroy(w http.ResponseWriter, r *http.Request) error {
-	return replyBool(w, true, h.cfg.Locks.Destroy(r.Context(), r.PathValue("id"), sessionPermit(r)))
+	return replyBool(w, true, h.etcd.Destroy(r.Context(), r.PathValue("id"), sessionPermit(r)))
 }
 
 // list returns all sessions, or those with the {id} or the {node} of the path.
@@ -58,7 +58,7 @@ func (h *consulSessions) list(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer stop()
-	sessions, index, err := h.cfg.Locks.Sessions(r.Context(), r.PathValue("id"), blocking)
+	sessions, index, err := h.etcd.Sessions(r.Context(), r.PathValue("id"), blocking)
 	if err != nil {
 		return cmp.Or(interrupted(r), err)
 	}

@@ -33,7 +33,7 @@ func (h etcdKV) transact(w http.ResponseWriter, r *http.Request, body []txnOp) (
 		ops = append(ops, *op.KV)
 	}
 	if out.Failures == nil {
-		if out, err = h.cfg.Locks.Transact(r.Context(), ops); err != nil {
+		if out, err = h.etcd.Transact(r.Context(), ops); err != nil {
 			return err
 		}
 	}

@@ -22,7 +22,7 @@ import (
 // is known.
 func (b *backend) facts(ctx context.Context) hearsay.Facts {
 	b.awaitFacts(ctx)
-	if inEtcd := b.cfg.Locks.Prefixes(); inEtcd != nil { // a prefix hides the gossiped keys below it
+	if inEtcd := b.etcd.Prefixes(); inEtcd != nil { // a prefix hides the gossiped keys below it
 		return view.WithoutKeys(b.node.Facts(""), func(key string) bool { return inEtcd.Cover(key) || isExternal(b.node, key) })
 	}
 	return userFacts(b.node, "")
@@ -31,7 +31,7 @@ func (b *backend) facts(ctx context.Context) hearsay.Facts {
 // gossipOnly is for the endpoints that do not serve keys in etcd, where what names the result. It refuses a prefix
 // whose keys are all in etcd, and adds a warning if some of them are.
 func (b *backend) gossipOnly(w http.ResponseWriter, what, prefix string) error {
-	if b.cfg.Locks.Prefixes().Cover(prefix) {
+	if b.etcd.Prefixes().Cover(prefix) {
 		return refuse(http.StatusBadRequest, api.ReasonBadKey, quote(prefix)+" is stored in etcd, and "+what+" covers only gossiped keys; "+
 			"use hearsay kv list, or a client of /v1/kv/ such as consul kv export or consul watch")
 	}
@@ -40,7 +40,7 @@ func (b *backend) gossipOnly(w http.ResponseWriter, what, prefix string) error {
 }
 
 func (b *backend) warnOfEtcd(w http.ResponseWriter, what, prefix string) {
-	if below := b.cfg.Locks.Prefixes().Below(prefix); below != nil {
+	if below := b.etcd.Prefixes().Below(prefix); below != nil {
 		addProblem(w, what+" leaves out the keys below "+quote(below.String())+", which are stored in etcd")
 	}
 }

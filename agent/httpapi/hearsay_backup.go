@@ -64,7 +64,7 @@ func (h *backups) backup(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	h.warnOfEtcd(w, "the backup", "")
-	gossiped := view.WithoutKeys(h.node.Facts(""), h.cfg.Locks.Prefixes().Cover)
+	gossiped := view.WithoutKeys(h.node.Facts(""), h.etcd.Prefixes().Cover)
 	w.Header().Set("Content-Type", "application/json")
 	if r.Method != http.MethodHead {
 		_ = backup.WriteOf(h.agent.Describe().Cluster, w, gossiped.Snapshot(), included, gossiped.Now()) // an error means that the client is gone
@@ -106,7 +106,7 @@ func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 			"; nothing was changed: restore at an agent that is current, or first retire lost members with hearsay force-leave")
 	}
 	h.awaitFacts(r.Context())
-	options := backup.Options{DryRun: dryRun, KeepOthers: keepOthers, Unrevoke: unrevoke, Step: step, Skip: h.cfg.Locks.Prefixes().Cover}
+	options := backup.Options{DryRun: dryRun, KeepOthers: keepOthers, Unrevoke: unrevoke, Step: step, Skip: h.etcd.Prefixes().Cover}
 	h.warnOfEtcd(w, "the restore", "")
 	if err := backup.CheckRights(h.node, b, options); err != nil {
 		return badRequest(err.Error() + "; nothing was changed: delete the token or role, or use hearsay kv restore with unrevoke or keys-only")

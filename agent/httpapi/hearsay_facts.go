@@ -29,7 +29,7 @@ func (h *hearsayFacts) watch(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	if !q.Has("key") || h.cfg.Locks.Prefixes().Cover(start) {
+	if !q.Has("key") || h.etcd.Prefixes().Cover(start) {
 		if err := h.gossipOnly(w, "the watch", start); err != nil {
 			return err
 		}

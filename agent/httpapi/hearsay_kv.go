@@ -70,7 +70,7 @@ func (h *hearsayKV) importAll(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	h.awaitFacts(r.Context()) // needed to count the keys that already have the imported value
-	in := intake{ctx: r.Context(), node: h.node, etcd: h.cfg.Locks, caller: callerOf(r), prefix: q.Get("prefix"), facts: userFacts(h.node, q.Get("prefix"))}
+	in := intake{ctx: r.Context(), node: h.node, etcd: h.etcd, caller: callerOf(r), prefix: q.Get("prefix"), facts: userFacts(h.node, q.Get("prefix"))}
 	if in.prefix != "" {
 		in.prefix = strings.TrimSuffix(in.prefix, "/") + "/" // as facts has it
 	}

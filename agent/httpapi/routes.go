@@ -24,7 +24,7 @@ func (s *Server) routes() {
 		s.table.add(&consul[i])
 	}
 	withEtcd := s.etcdEndpoints()
-	if s.cfg.Locks != nil {
+	if s.etcd != nil {
 		for i := range withEtcd {
 			s.table.add(&withEtcd[i])
 		}

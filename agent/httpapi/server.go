@@ -171,11 +171,12 @@ type Config struct {
 	Federation *federation.Federation
 	// Queries has the stored queries. Default: a store for Node and Catalog.
 	Queries *storedquery.Store
-	// Locks has the sessions and the keys that are stored in etcd. If it is nil, requests that need it get status 501.
-	Locks *locks.Store
 
 	connsHere int // for tests: most connections from this host, if it is not the usual number
 }
+
+// etcdUser is an [Agent] that can serve locks from etcd. Config has no field for the store, because its type is internal.
+type etcdUser interface{ EtcdStore() *locks.Store }
 
 // backend is the agent as handlers see it. Each group of handlers embeds it.
 type backend struct {
@@ -185,6 +186,7 @@ type backend struct {
 	catalogue *catalogue
 	waiters   *waiters
 	writes    *writequeue.Queue
+	etcd      *locks.Store // has the sessions and the keys that are stored in etcd; nil without an etcd
 	cache     *answers
 	warnings  warningLimiter
 	nearReads atomic.Uint64 // the version of round-trip times: see shared
@@ -223,6 +225,9 @@ func New(cfg Config) *Server {
 		cfg: cfg, node: cfg.Node, agent: cfg.Agent, waiters: &waiters{refused: refused, turn: cache.turn}, cache: cache,
 		catalogue: &catalogue{Catalog: cfg.Catalog, node: cfg.Node, synced: cfg.Synced, save: cfg.SaveServices, begun: time.Now()},
 		writes:    writequeue.New(),
+	}
+	if agent, ok := cfg.Agent.(etcdUser); ok {
+		b.etcd = agent.EtcdStore()
 	}
 	s := &Server{backend: b, hosts: make(map[string]bool), mux: http.NewServeMux(), refused: refused, table: make(table)}
 	for _, h := range itemsOf(cfg.Hosts) {
