@@ -79,10 +79,10 @@ func (s suite) check(t *testing.T, corrected []string) {
 	}
 }
 
-// failures returns the last lines before each failure and before the end of the output of go test -v, which also has all that passing scripts print.
+// failures returns the last lines before each failure and before the end of the output of go test -v.
 func failures(out string) string {
 	const context = 25
-	lines := strings.Split(routine.ReplaceAllString(out, ""), "\n")
+	lines := withoutPassed(out)
 	var shown []string
 	next := 0
 	for i, line := range lines {
@@ -99,8 +99,36 @@ func failures(out string) string {
 	return strings.Join(shown, "\n")
 }
 
-// routine matches the lines of go test -v that tell of no failure.
-var routine = regexp.MustCompile(`(?m)^ *(=== (RUN|PAUSE|CONT)|--- (PASS|SKIP):) .*\n`)
+// withoutPassed returns the lines of go test -v, except for the logs of tests that have passed. Tests that run side by
+// side would otherwise push the cause of a failure far away from its result.
+func withoutPassed(out string) (lines []string) {
+	hasPassed := false
+	for line := range strings.SplitSeq(out, "\n") {
+		if match := testSwitch.FindStringSubmatch(line); match != nil {
+			hasPassed = strings.Contains(out, "--- PASS: "+match[1]+" ")
+			continue
+		}
+		isPassedLog := hasPassed && strings.HasPrefix(line, " ") && !strings.Contains(line, "--- FAIL")
+		if !isPassedLog && !routine.MatchString(line) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+var (
+	// testSwitch matches the line with which go test -v names the test whose log follows.
+	testSwitch = regexp.MustCompile(`^=== (?:RUN|PAUSE|CONT|NAME) +(\S*)`)
+	routine    = regexp.MustCompile(`^ *--- (PASS|SKIP): `)
+)
+
+func TestAFailureIsShownWithItsCause(t *testing.T) {
+	out := "=== RUN   TestA\n    a_test.go:1: the cause\n=== NAME  TestB\n" + strings.Repeat("    b_test.go:1: noise\n", 100) +
+		"--- PASS: TestB (1s)\n--- FAIL: TestA (1s)\nFAIL"
+	if got, want := failures(out), "    a_test.go:1: the cause\n--- FAIL: TestA (1s)\nFAIL"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
 
 func (s suite) run(t *testing.T, filter string) (string, error) {
 	flags := []string{filter, "-count=1", "-trimpath", "-vet=off", "-v", "-parallel=4", "-timeout=14m"}
