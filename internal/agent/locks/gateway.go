@@ -24,7 +24,8 @@ const (
 	pageBytes                = 4 << 20
 	// readBytesMax bounds the memory for one read.
 	readBytesMax = 256 << 20
-	// A read whose next page may exceed longReadBytes waits for its turn, so that memory does not grow with the number of clients.
+	// After its first page, a read that may exceed longReadBytes waits for its turn. Only the number of connections limits
+	// how many first pages are read at once.
 	longReadBytes, longReadsMax = 1 << 20, 2
 )
 
