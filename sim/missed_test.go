@@ -3,6 +3,8 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // Members keep a message for a minute. A node that was away for longer is told how many it
@@ -12,15 +14,15 @@ func TestNodesThatWereAwayLearnHowMuchTheyMissed(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		away func(l *Lab) (back func())
-		// sent is when the messages are sent, restarted when their sender is started again;
-		// 0: never. Both count from when the nodes go away.
-		sent, restarted, back time.Duration
+		// restarted is when the sender of the messages is started again, or 0 for never. Both times count from when
+		// the nodes go away.
+		restarted, back time.Duration
 	}{
-		{"cut off, silent sender", cutOff, 10 * time.Second, 0, 2 * time.Minute},
-		{"cut off, restart before the heal", cutOff, 10 * time.Second, 115 * time.Second, 2 * time.Minute},
-		{"cut off, restart long before the heal", cutOff, 10 * time.Second, time.Minute, 10 * time.Minute},
-		{"paused", frozen, 10 * time.Second, 0, 2 * time.Minute},
-		{"paused, restart", frozen, 10 * time.Second, time.Minute, 5 * time.Minute},
+		{"cut off, silent sender", cutOff, 0, 2 * time.Minute},
+		{"cut off, restart before the heal", cutOff, 115 * time.Second, 2 * time.Minute},
+		{"cut off, restart long before the heal", cutOff, time.Minute, 10 * time.Minute},
+		{"paused", frozen, 0, 2 * time.Minute},
+		{"paused, restart", frozen, time.Minute, 5 * time.Minute},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			l := New(t, Options{Nodes: 6, Seed: 1})
@@ -28,11 +30,18 @@ func TestNodesThatWereAwayLearnHowMuchTheyMissed(t *testing.T) {
 			send(t, l.Node(0), Message{Topic: "t"})
 			l.Advance(time.Minute)
 			back := tt.away(l)
-			l.Advance(tt.sent)
+			// A paused node would find the messages in its socket if they were sent to it.
+			passed := l.AdvanceUntil(30*time.Second, "both are dead", func() bool {
+				for i := range 4 {
+					if l.cluster.StateOf(i, 4) != member.Dead || l.cluster.StateOf(i, 5) != member.Dead {
+						return false
+					}
+				}
+				return true
+			})
 			for range 3 {
 				send(t, l.Node(0), Message{Topic: "t"})
 			}
-			passed := tt.sent
 			if tt.restarted > 0 {
 				l.Advance(tt.restarted - passed)
 				passed = tt.restarted
