@@ -202,6 +202,22 @@ func TestLeaveDeliversDataFromBeforeTheJoin(t *testing.T) {
 	}
 }
 
+func TestANodeThatHasNotFoundItsClusterReportsALoss(t *testing.T) {
+	for _, hasWritten := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			job := newVirtual(t).start(2, func(c *Config) { c.Seeds = []string{addrOf(1).String()} })
+			var want error
+			if hasWritten {
+				put(t, job, "result", "v")
+				want = ErrUndelivered
+			}
+			if err := job.Shutdown(t.Context()); !errors.Is(err, want) {
+				t.Errorf("Shutdown = %v, want %v", err, want)
+			}
+		})
+	}
+}
+
 func TestANewMemberIsNotOwedEarlierBroadcasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)

@@ -107,7 +107,7 @@ type peerCount struct {
 	live        int
 	responsive  int // live members that have not been silent for stopSilence
 	left        int // within the last seconds before Leave was called, or since then
-	unreachable int // dead members that may be running behind a partition, or that have died since Leave was called
+	unreachable int // members that may be running behind a partition, or that have died since Leave was called
 }
 
 func (l *Loop) countPeers(began core.Time) (c peerCount) {
@@ -124,6 +124,9 @@ func (l *Loop) countPeers(began core.Time) (c peerCount) {
 		case v.Claim.State == member.Dead && (v.Standing == member.Silent || v.Since >= began):
 			c.unreachable++
 		}
+	}
+	if l.Machine.Loading().Err != nil { // the cluster that this node is waiting for
+		c.unreachable++
 	}
 	return c
 }
