@@ -348,7 +348,7 @@ func pruned(node Node) *records.Table[uint64] {
 }
 
 func isPruned(node Node, m *hearsay.Member) bool {
-	if m.State != member.Left && !m.Unreachable {
+	if m.Live() && !m.Unreachable {
 		return false
 	}
 	epoch, found := pruned(node).Get(m.ID.String())

@@ -178,6 +178,15 @@ func TestTheOnlyOtherMemberCanBePruned(t *testing.T) {
 		if all[0].ask(200, "PUT /v1/agent/force-leave/n1?prune"); all[0].shows("/v1/agent/members", `"n1"`) {
 			t.Error("n1 is still listed")
 		}
+		time.Sleep(time.Minute)
+		if all[0].shows("/v1/agent/members", `"n1"`) {
+			t.Error("n1 is listed again after it was declared dead")
+		}
+		all[0].ask(200, "PUT /v1/agent/force-leave/n1?prune")
+		time.Sleep(2 * time.Second)
+		if all[0].shows("/v1/catalog/nodes", `"n1"`) {
+			t.Error("n1 is still in the catalog")
+		}
 	})
 }
 
