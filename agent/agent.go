@@ -64,6 +64,7 @@ type Agent struct {
 	build     api.Build
 	running   sync.WaitGroup
 	begun     time.Time
+	leaving   atomic.Bool   // a graceful stop has begun
 	rival     member.NodeID // the other member in the name conflict logged last; only for watchNode
 
 	problems *problems
@@ -483,8 +484,14 @@ func Run(ctx context.Context, cfg Config, started func(*Agent)) error {
 func (a *Agent) sayGoodbye() {
 	ctx, cancel := context.WithTimeout(context.Background(), a.cfg.LeaveTimeout)
 	defer cancel()
-	report, err := a.node.Leave(ctx)
+	report, err := a.leave(ctx)
 	a.logLeft(ctx, report, err)
+}
+
+// leave makes the agent unready first, because the node refuses writes while it hands over its last data.
+func (a *Agent) leave(ctx context.Context) (hearsay.LeaveReport, error) {
+	a.leaving.Store(true)
+	return a.node.Leave(ctx)
 }
 
 // logLeft logs the result of a leave, as a warning if data may be lost or no member has confirmed it.

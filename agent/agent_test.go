@@ -324,6 +324,34 @@ func TestRestartFindsItsPeersWithoutSeeds(t *testing.T) {
 	}
 }
 
+func TestAnAgentThatRefusesWritesWhileItLeavesIsNotReady(t *testing.T) {
+	dir := secret(t)
+	a := start(t, config("a", dir))
+	cfg := config("b", dir)
+	cfg.Seeds = []string{gossipOf(a)}
+	b := start(t, cfg)
+	await(t, b, has("a", "alive"))
+	stop(t, a)
+	put := func() error {
+		_, err := b.node.Facts("").Put(t.Context(), "k", "v")
+		return err
+	}
+	if err := put(); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var leave sync.WaitGroup
+	leave.Go(func() { _, _ = b.leave(ctx) }) // it waits for a, which never takes the write
+	for put() == nil {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if (surface{b}).Ready() == nil {
+		t.Error("the agent is ready")
+	}
+	cancel()
+	leave.Wait()
+}
+
 // An agent that crashes after a restart, before it has rejoined the cluster, must not lose the
 // addresses of its peers.
 func TestPeersAreKeptUntilTheClusterIsFound(t *testing.T) {

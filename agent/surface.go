@@ -35,7 +35,10 @@ func (s surface) Describe() api.Info {
 	return info
 }
 
-var errLeft = errors.New("this node has left")
+var (
+	errLeaving = errors.New("this node is leaving")
+	errLeft    = errors.New("this node has left")
+)
 
 // Ready implements httpapi.Agent.
 func (s surface) Ready() error {
@@ -44,6 +47,9 @@ func (s surface) Ready() error {
 	}
 	if self := s.node.Self(); !self.Live() {
 		return errLeft
+	}
+	if s.leaving.Load() {
+		return errLeaving
 	}
 	if s.catalog.Synced() {
 		return nil
@@ -86,7 +92,7 @@ func (s surface) Healthy() error {
 // Leave implements httpapi.Agent. It is no error if some members have not confirmed the goodbye in
 // time.
 func (s surface) Leave(ctx context.Context) (api.LeaveReport, error) {
-	report, err := s.node.Leave(ctx)
+	report, err := s.leave(ctx)
 	if errors.Is(err, hearsay.ErrClosed) {
 		return api.LeaveReport{}, err
 	}

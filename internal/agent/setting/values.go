@@ -252,7 +252,7 @@ type Values struct {
 	// file whose first line is the password of `etcd-user`. The agent reads the file again for each login
 	EtcdPasswordFile string `name:"etcd-password-file" placeholder:"FILE" is:"input" help:"File containing the password of --etcd-user."`
 
-	LeaveTimeout time.Duration `name:"leave-timeout" default:"5s" check:"positive" help:"How long the agent may take to leave the cluster when it stops."`
+	LeaveTimeout time.Duration `name:"leave-timeout" default:"5s" check:"positive" help:"How long the agent may take to leave the cluster after SIGINT or SIGTERM."`
 
 	// time after which [a dead member is removed](membership.md#hosts-that-do-not-return) from the cluster; at least `5m`
 	ForgetDeadAfter time.Duration `name:"forget-dead-after" default:"72h" check:"positive" help:"Time after which a dead member is removed from the cluster; at least 5m."`
