@@ -16,6 +16,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // brief is the patience of trials that wait for something that never comes.
@@ -90,6 +91,20 @@ func TestANodeAnswersAndIsLeftAsItWas(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The ack to a stranger carries the node's metadata if there is room, and must still fit into a datagram.
+func TestUDPWorksWithMetadataOfAnySize(t *testing.T) {
+	c := Config{Ring: newRing(t), Patience: Patience}
+	n := node(t, c)
+	for size := 600; size < wire.DatagramMax; size += 8 {
+		if err := n.SetMeta(t.Context(), "k", make([]byte, size)); err != nil {
+			t.Fatal(err)
+		}
+		if a := (&trial{Config: c, addr: n.Self().Addr}).datagrams(t.Context()); a.fault != "" {
+			t.Fatalf("with %d bytes of metadata, UDP is %s", size, a.fault)
+		}
 	}
 }
 

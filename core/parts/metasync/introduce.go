@@ -16,6 +16,10 @@ const introducedMax = 900
 // deltaHead is the most that a delta takes beside its entries.
 const deltaHead = 4 + member.NodeIDSize + 4*10
 
+// ackTail is the most that follows the metadata in the ack to a stranger: a want, a coordinate and a clock. Without
+// room for them the ack would go by stream, and hearsay doctor would conclude that UDP is blocked.
+const ackTail = 96
+
 // Add adds the metadata of a member to the open send, or announces it if there is no room; see
 // [effect.Out.Introduce].
 func (d *Syncer) Add(id member.NodeID) {
@@ -23,6 +27,8 @@ func (d *Syncer) Add(id member.NodeID) {
 	room := d.payloadMax - s.Size()
 	if s.Lane == effect.Stream {
 		room = wire.FrameTarget
+	} else if wire.Type(d.out.Payload(s)[0]) == wire.TypeAck {
+		room -= ackTail
 	}
 	msg := d.within(id, room)
 	if delta, whole := msg.(*wire.Delta); whole && deltaHead+delta.Size()+wire.SignatureSize <= room {
