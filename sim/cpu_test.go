@@ -38,9 +38,7 @@ func TestNoPacketIsLostWhenAQuotaEnds(t *testing.T) {
 	c := formed(t, 5, 1)
 	c.ShareCPU([]int{4}, CPU{Cores: 0.0001})
 	c.Run(3 * time.Second)
-	if len(c.nodes[4].work.inbox) == 0 {
-		t.Fatal("the node keeps up")
-	}
+	until(t, c, 10*time.Second, "packets wait for the node", func() bool { return len(c.nodes[4].work.inbox) > 0 })
 	c.ShareCPU([]int{4}, CPU{})
 	c.Run(10 * time.Second)
 	if lost := c.Stats().Lost; lost != 0 || !c.Full() {
