@@ -249,6 +249,10 @@ func (c *migrateCompareCmd) Run(t *terminal) error {
 			if n := len(found.Extra); n > 0 {
 				t.warn(fmt.Sprintf("%s only in hearsay, such as %q: an import deletes nothing", counted(n, "key"), found.Extra[:min(n, 10)]))
 			}
+			if n := len(found.Outdated); n > 0 {
+				t.warn(fmt.Sprintf("%s out of date in hearsay, such as %q: a program holds a lock there, so copy its keys again when you move it",
+					counted(n, "key"), found.Outdated[:min(n, 10)]))
+			}
 			_, err := fmt.Fprintf(t.stdout, "the same: %s, %s, %s\n", counted(found.Instances, "passing instance"), counted(found.Keys, "key"), counted(found.Records, "record"))
 			return err
 		case time.Now().Before(end) && (err == nil || client.Retryable(err)):

@@ -23,6 +23,9 @@ type Comparison struct {
 	Differences              []string
 	// Extra has the keys that only hearsay has: a writer has moved, or they were deleted in Consul after an import.
 	Extra []string
+	// Outdated has the differing keys of programs that hold a lock in Consul. Such a program keeps writing until it is
+	// moved, and its keys are copied again then.
+	Outdated []string
 }
 
 // Compare compares the passing instances of all services of Consul, its keys and its records. Those
@@ -93,8 +96,15 @@ func (c *Comparison) service(ctx context.Context, from *Consul, to *client.Clien
 	return nil
 }
 
+// consulPair is a key in Consul.
+type consulPair struct {
+	api.KVPair
+
+	Session string // holds the key's lock
+}
+
 func (c *Comparison) keys(ctx context.Context, from *Consul, to *client.Client) error {
-	theirs, err := get[[]api.KVPair](ctx, from, "kv/?recurse")
+	theirs, err := get[[]consulPair](ctx, from, "kv/?recurse")
 	if err != nil && !hasStatus(err, http.StatusNotFound) {
 		return err
 	}
@@ -104,21 +114,34 @@ func (c *Comparison) keys(ctx context.Context, from *Consul, to *client.Client) 
 	if err != nil {
 		return err
 	}
+	c.comparePairs(theirs, pairs)
+	return nil
+}
+
+func (c *Comparison) comparePairs(theirs []consulPair, pairs []api.KVPair) {
+	var held []string
+	for _, p := range theirs {
+		if p.Session != "" {
+			held = append(held, p.Key)
+		}
+	}
+	inUse := prefixesFor(held)
 	ours := make(map[string]*api.KVPair, len(pairs))
 	for i := range pairs {
 		ours[pairs[i].Key] = &pairs[i]
 	}
 	for _, p := range theirs {
 		switch q := ours[p.Key]; {
+		case q != nil && bytes.Equal(p.Value, q.Value) && p.Flags == q.Flags:
+			c.Keys++
+		case inUse.Cover(p.Key):
+			c.Outdated = append(c.Outdated, p.Key)
 		case q == nil:
 			add(&c.Differences, "key %s: only in Consul", p.Key)
-		case !bytes.Equal(p.Value, q.Value) || p.Flags != q.Flags:
-			add(&c.Differences, "key %s: another value or other flags", p.Key)
 		default:
-			c.Keys++
+			add(&c.Differences, "key %s: another value or other flags", p.Key)
 		}
 		delete(ours, p.Key)
 	}
 	c.Extra = slices.Sorted(maps.Keys(ours))
-	return nil
 }
