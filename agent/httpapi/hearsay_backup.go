@@ -107,7 +107,9 @@ func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 	}
 	h.awaitFacts(r.Context())
 	options := backup.Options{DryRun: dryRun, KeepOthers: keepOthers, Unrevoke: unrevoke, Step: step, Skip: h.etcd.Prefixes().Cover}
-	h.warnOfEtcd(w, "the restore", "")
+	if changesKeys := len(b.Entries) > 0 || !keepOthers; changesKeys { // hearsay migrate restores only records
+		h.warnOfEtcd(w, "the restore", "")
+	}
 	if err := backup.CheckRights(h.node, b, options); err != nil {
 		return badRequest(err.Error() + "; nothing was changed: delete the token or role, or use hearsay kv restore with unrevoke or keys-only")
 	}

@@ -190,6 +190,9 @@ func TestNoEndpointSilentlyMissesStoredKeys(t *testing.T) {
 	}
 	plain.want("DELETE kv/l/hidden?copies=2", "", "^200")
 	plain.want("PUT kv/l/newer?copies=2", "", "^200")
+	if response := a.want("POST hearsay/kv/restore?keep-others", `{"hearsay_backup": 1, "entries": []}`, "^200"); strings.Contains(fmt.Sprint(response), "leaves out") {
+		t.Errorf("a restore without keys warns of etcd: %v", response)
+	}
 	a.await("POST hearsay/kv/restore", backup, warned)
 	plain.await("GET kv/?keys", "", `^200 \["l/newer"\]$`)
 	a.want("GET kv/?keys", "", `^200 \["l/b","l/k"\]$`)
