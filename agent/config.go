@@ -279,7 +279,7 @@ func (c Config) Validate() error {
 	switch {
 	case c.Security == Ring && c.SecretDir == "":
 		errs = append(errs, errors.New("no secret: make one with `hearsay init --dir DIR` and give --secret DIR;"+
-			" or give --dev to try it on this host"))
+			" to join an existing cluster, put its ring.key into DIR instead; or give --dev to try it on this host"))
 	case c.Security == Dev && c.SecretDir != "":
 		errs = append(errs, errors.New("dev and secret cannot be used together"))
 	}
