@@ -10,10 +10,14 @@ replace github.com/hashicorp/memberlist => github.com/grafana/memberlist v0.3.1-
 // As Docker has it. Later versions up to 0.10.2 want another type of memberlist.
 replace github.com/hashicorp/serf => github.com/hashicorp/serf v0.8.5
 
+// gogo/status requires this version. In a workspace, its packages clash with those of genproto/googleapis/rpc.
+exclude google.golang.org/genproto v0.0.0-20180518175338-11a468237815
+
 require (
 	github.com/docker/docker v28.5.2+incompatible
 	github.com/go-kit/log v0.2.1
 	github.com/grafana/dskit v0.0.0-20260703122047-de1ec7541c44
+	github.com/hashicorp/memberlist v0.5.4
 	github.com/hearsay-gossip/hearsay v0.0.0
 	github.com/prometheus/alertmanager v0.35.0
 	github.com/prometheus/client_golang v1.25.0
@@ -64,7 +68,6 @@ require (
 	github.com/hashicorp/go-sockaddr v1.0.7 // indirect
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
 	github.com/hashicorp/golang-lru/v2 v2.0.7 // indirect
-	github.com/hashicorp/memberlist v0.5.4 // indirect
 	github.com/hashicorp/serf v0.10.2 // indirect
 	github.com/ishidawataru/sctp v0.0.0-20251114114122-19ddcbc6aae2 // indirect
 	github.com/jaegertracing/jaeger-idl v0.6.0 // indirect
