@@ -339,12 +339,10 @@ func TestAnAgentThatRefusesWritesWhileItLeavesIsNotReady(t *testing.T) {
 	if err := put(); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	var leave sync.WaitGroup
 	leave.Go(func() { _, _ = b.leave(ctx) }) // it waits for a, which never takes the write
-	for put() == nil {
-		time.Sleep(10 * time.Millisecond)
-	}
+	pollUntil(ctx, t, func() bool { return put() != nil })
 	if (surface{b}).Ready() == nil {
 		t.Error("the agent is ready")
 	}

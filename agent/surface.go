@@ -35,10 +35,7 @@ func (s surface) Describe() api.Info {
 	return info
 }
 
-var (
-	errLeaving = errors.New("this node is leaving")
-	errLeft    = errors.New("this node has left")
-)
+var errLeft = errors.New("this node has left")
 
 // Ready implements httpapi.Agent.
 func (s surface) Ready() error {
@@ -49,7 +46,7 @@ func (s surface) Ready() error {
 		return errLeft
 	}
 	if s.leaving.Load() {
-		return errLeaving
+		return door.ErrLeaving
 	}
 	if s.catalog.Synced() {
 		return nil

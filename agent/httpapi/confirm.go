@@ -17,6 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/deferred"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -235,7 +236,11 @@ func (b *backend) countCopies(dot hearsay.Dot, members int) copyCount {
 // Until then its live members may not be all.
 func (b *backend) awaitCurrent(ctx context.Context) error {
 	const every = 50 * time.Millisecond
-	for b.agent.Ready() != nil || b.unloaded() != nil || b.staleness().Age > 0 {
+	hasJoined := func() bool {
+		err := b.agent.Ready()
+		return err == nil || errors.Is(err, door.ErrLeaving)
+	}
+	for !hasJoined() || b.unloaded() != nil || b.staleness().Age > 0 {
 		if !sleep.For(ctx, every) {
 			return ctx.Err()
 		}

@@ -1,9 +1,16 @@
 package door
 
-import "github.com/hearsay-gossip/hearsay/core/catchup"
+import (
+	"errors"
+
+	"github.com/hearsay-gossip/hearsay/core/catchup"
+)
 
 // Unloaded says why a node is not loaded, and what it may answer meanwhile.
 type Unloaded = catchup.Error
+
+// ErrLeaving is why an agent is not ready while it stops, although it still has all data.
+var ErrLeaving = errors.New("this node is leaving")
 
 // The causes of an [Unloaded] that the agent tells apart.
 var (
