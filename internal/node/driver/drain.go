@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -125,7 +126,8 @@ func (l *Loop) countPeers(began core.Time) (c peerCount) {
 			c.unreachable++
 		}
 	}
-	if l.Machine.Loading().Err != nil { // the cluster that this node is waiting for
+	// A node that waits for its cluster is cut off from it. If its seeds do not exist, it is more likely the first node.
+	if err := l.Machine.Loading().Err; err != nil && !errors.Is(err, catchup.ErrNoName) {
 		c.unreachable++
 	}
 	return c
