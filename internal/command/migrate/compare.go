@@ -15,6 +15,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
 )
 
 // Comparison says whether clients get the same from Consul and from hearsay.
@@ -119,13 +120,7 @@ func (c *Comparison) keys(ctx context.Context, from *Consul, to *client.Client) 
 }
 
 func (c *Comparison) comparePairs(theirs []consulPair, pairs []api.KVPair) {
-	var held []string
-	for _, p := range theirs {
-		if p.Session != "" {
-			held = append(held, p.Key)
-		}
-	}
-	inUse := prefixesFor(held)
+	isInUse := keysOfHolders(theirs)
 	ours := make(map[string]*api.KVPair, len(pairs))
 	for i := range pairs {
 		ours[pairs[i].Key] = &pairs[i]
@@ -134,7 +129,7 @@ func (c *Comparison) comparePairs(theirs []consulPair, pairs []api.KVPair) {
 		switch q := ours[p.Key]; {
 		case q != nil && bytes.Equal(p.Value, q.Value) && p.Flags == q.Flags:
 			c.Keys++
-		case inUse.Cover(p.Key):
+		case isInUse(p.Key):
 			c.Outdated = append(c.Outdated, p.Key)
 		case q == nil:
 			add(&c.Differences, "key %s: only in Consul", p.Key)
@@ -144,4 +139,21 @@ func (c *Comparison) comparePairs(theirs []consulPair, pairs []api.KVPair) {
 		delete(ours, p.Key)
 	}
 	c.Extra = slices.Sorted(maps.Keys(ours))
+}
+
+// keysOfHolders returns a test for the keys that are locked, or lie in the folder of a program that holds a lock.
+func keysOfHolders(pairs []consulPair) func(key string) bool {
+	locked := make(map[string]bool)
+	var folders []string
+	for _, p := range pairs {
+		if p.Session == "" {
+			continue
+		}
+		locked[p.Key] = true
+		if prefix := prefixFor(p.Key); strings.HasSuffix(prefix, "/") {
+			folders = append(folders, prefix)
+		}
+	}
+	prefixes := locks.NewPrefixes(folders)
+	return func(key string) bool { return locked[key] || prefixes.Cover(key) }
 }

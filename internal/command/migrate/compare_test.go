@@ -11,6 +11,8 @@ func TestTheKeysOfALockHolderAreNoDifference(t *testing.T) {
 	theirs := []consulPair{
 		{KVPair: api.KVPair{Key: "jobs/.lock", LockIndex: 3}}, // nobody holds it
 		{KVPair: api.KVPair{Key: "jobs/config", Value: []byte("new")}},
+		{KVPair: api.KVPair{Key: "leader"}, Session: "s"},
+		{KVPair: api.KVPair{Key: "leaderboard"}},
 		{KVPair: api.KVPair{Key: "service/pg/leader"}, Session: "s"},
 		{KVPair: api.KVPair{Key: "service/pg/members/b"}},
 		{KVPair: api.KVPair{Key: "service/pg/status", Value: []byte("new")}},
@@ -19,8 +21,8 @@ func TestTheKeysOfALockHolderAreNoDifference(t *testing.T) {
 	ours := []api.KVPair{{Key: "jobs/.lock"}, {Key: "jobs/config"}, {Key: "service/pg/leader"}, {Key: "service/pg/status"}}
 	var c Comparison
 	c.comparePairs(theirs, ours)
-	differences := []string{"key jobs/config: another value or other flags", "key service/web/port: only in Consul"}
-	outdated := []string{"service/pg/members/b", "service/pg/status"}
+	differences := []string{"key jobs/config: another value or other flags", "key leaderboard: only in Consul", "key service/web/port: only in Consul"}
+	outdated := []string{"leader", "service/pg/members/b", "service/pg/status"}
 	if c.Keys != 2 || !slices.Equal(c.Differences, differences) || !slices.Equal(c.Outdated, outdated) {
 		t.Errorf("got %+v", c)
 	}

@@ -25,8 +25,8 @@ func prefixFor(key string) string {
 	return folder
 }
 
-// prefixesFor returns the value of etcd-prefixes that covers keys which need consensus.
-func prefixesFor(keys []string) locks.Prefixes {
+// proposePrefixes reports the value of etcd-prefixes that covers the keys which need consensus.
+func (s *survey) proposePrefixes(keys []string) {
 	var prefixes []string
 	for _, key := range keys {
 		// The setting is a list, so a prefix has to end before the first separator.
@@ -34,12 +34,7 @@ func prefixesFor(keys []string) locks.Prefixes {
 			prefixes = append(prefixes, parts[0])
 		}
 	}
-	return locks.NewPrefixes(prefixes)
-}
-
-// proposePrefixes reports the prefixes for keys which need consensus.
-func (s *survey) proposePrefixes(keys []string) {
-	s.EtcdPrefixes = prefixesFor(keys)
+	s.EtcdPrefixes = locks.NewPrefixes(prefixes)
 	addAny(&s.Differs, "Proposed etcd-prefixes", s.EtcdPrefixes,
 		"With an etcd and this setting, these keys support locks, compare-and-set and transactions. Move all users of a prefix at the same time.")
 }
