@@ -95,6 +95,9 @@ func disagreeAboutANode(t *testing.T, seed uint64) int {
 	comparisons = 0
 	lab.Advance(time.Minute)
 	after, inAMinute := lab.Stats(), comparisons
+	if inAMinute > 30 { // a tenth of the probes
+		t.Errorf("the members compared their views %d times within a minute", inAMinute)
+	}
 	if after.Suspicions != before.Suspicions || after.FalseDeaths != 0 {
 		t.Errorf("%d suspicions and %d false deaths among nodes that disagree", after.Suspicions-before.Suspicions, after.FalseDeaths)
 	}

@@ -77,6 +77,9 @@ func TestAConfirmedWriteIsShownByAllDespiteLoss(t *testing.T) {
 					warnings++
 				}
 			}
+			if warnings > 10 {
+				t.Errorf("%d nodes: %d of 60 writes name a lacking member", nodes, warnings)
+			}
 			return warnings
 		})
 		if warnings > 0 {

@@ -59,7 +59,9 @@ func TestMain(m *testing.M) {
 		fmt.Printf("%d %016x\n", seed, eventful(nil, seed))
 		return
 	}
-	shiftSeed = testseed.Shift[uint64]
+	if _, isReplay := os.LookupEnv(SeedVariable); !isReplay { // a printed seed has been shifted already
+		shiftSeed = testseed.Shift[uint64]
+	}
 	os.Exit(testseed.Tests{M: m}.Run())
 }
 

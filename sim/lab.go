@@ -96,7 +96,7 @@ func Prepare(t TB, opts Options) *Lab {
 	l.cluster, l.nodes, l.roots = c, make([]*Node, c.Len()), make([]uint64, c.Len())
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("sim: random seed %d, %d nodes, failed at %v with trace hash %016x; to replay:\n\t%s=%d go test -run '%s'",
+			t.Logf("sim: random seed %d, %d nodes, failed at %v with trace hash %016x; to replay, in the directory of the package:\n\t%s=%d go test -run '%s'",
 				c.seed, c.Len(), c.Now(), c.Hash(), SeedVariable, c.seed, pattern(t.Name()))
 		}
 	})

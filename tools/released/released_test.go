@@ -105,7 +105,7 @@ func withoutPassed(out string) (lines []string) {
 	hasPassed := false
 	for line := range strings.SplitSeq(out, "\n") {
 		if match := testSwitch.FindStringSubmatch(line); match != nil {
-			hasPassed = strings.Contains(out, "--- PASS: "+match[1]+" ")
+			hasPassed = strings.Contains(out, "--- PASS: "+match[1]+" ") && !strings.Contains(out, "--- FAIL: "+match[1]+" ")
 			continue
 		}
 		isPassedLog := hasPassed && strings.HasPrefix(line, " ") && !strings.Contains(line, "--- FAIL")
