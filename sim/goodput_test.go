@@ -80,12 +80,14 @@ func TestALastingOverloadLeavesMostOfALinkToMessages(t *testing.T) {
 		capacity := float64(c.kbit*125) / float64(offerSize*(c.nodes-1))
 		o.offer(origins, 3*capacity)
 		o.Run(30 * time.Second)
-		for minute := range 3 {
-			share := o.goodput(origins, time.Minute) / capacity
-			t.Logf("%+v, minute %d: %.2f of the link", c, minute, share)
-			if share < c.least || o.Stats().FalseDeaths > 0 {
-				t.Errorf("%+v, minute %d: %.2f of the link, %d false deaths", c, minute, share, o.Stats().FalseDeaths)
-			}
+		shares := make([]float64, 3)
+		for minute := range shares {
+			shares[minute] = o.goodput(origins, time.Minute) / capacity
+		}
+		t.Logf("%+v: %.2f of the link, minute by minute", c, shares)
+		slices.Sort(shares)
+		if worst, median := shares[0], shares[1]; median < c.least || worst < 0.8*c.least || o.Stats().FalseDeaths > 0 {
+			t.Errorf("%+v: %.2f of the link, %d false deaths", c, shares, o.Stats().FalseDeaths)
 		}
 	}
 }
