@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20270103103444-379d09a07796
+	github.com/hearsay-gossip/hearsay v0.0.0-20270103134637-8e349d5cf61c
 	google.golang.org/grpc v1.63.2
 )
 
