@@ -319,9 +319,6 @@ func (h *consulAgent) retire(ctx context.Context, m *hearsay.Member, prune bool)
 	if m.State != member.Left && !onlyHidden {
 		err = h.retireMember(ctx, m.ID.String())
 	}
-	if onlyHidden {
-		err = pruned(h.node).Put(ctx, failureOf(m), m.Epoch)
-	}
 	if err == nil && prune {
 		err = pruned(h.node).Put(ctx, m.ID.String(), m.Epoch)
 	}
@@ -350,20 +347,10 @@ func pruned(node Node) *records.Table[uint64] {
 	return records.New(records.Pruned, node, records.JSON[uint64], nil)
 }
 
-// failureOf returns the key that keeps a member hidden if it was pruned before it was declared dead. The key does not
-// match a later failure, because a member that comes back raises its incarnation.
-func failureOf(m *hearsay.Member) string {
-	return m.ID.String() + "-" + strconv.FormatUint(m.Incarnation, 10)
-}
-
 func isPruned(node Node, m *hearsay.Member) bool {
-	if m.Live() && !m.Unreachable {
+	if m.State != member.Left && !m.Unreachable {
 		return false
 	}
-	key := m.ID.String()
-	if m.State == member.Dead {
-		key = failureOf(m)
-	}
-	epoch, found := pruned(node).Get(key)
+	epoch, found := pruned(node).Get(m.ID.String())
 	return found && epoch == m.Epoch
 }

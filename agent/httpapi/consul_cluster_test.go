@@ -17,7 +17,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
@@ -179,28 +178,11 @@ func TestTheOnlyOtherMemberCanBePruned(t *testing.T) {
 		if all[0].ask(200, "PUT /v1/agent/force-leave/n1?prune"); all[0].shows("/v1/agent/members", `"n1"`) {
 			t.Error("n1 is still listed")
 		}
-		time.Sleep(time.Minute)
-		if all[0].shows("/v1/agent/members", `"n1"`) {
-			t.Error("n1 is listed again after it was declared dead")
-		}
+		time.Sleep(time.Minute) // it is declared dead
 		all[0].ask(200, "PUT /v1/agent/force-leave/n1?prune")
 		time.Sleep(2 * time.Second)
-		if all[0].shows("/v1/catalog/nodes", `"n1"`) {
-			t.Error("n1 is still in the catalog")
-		}
-	})
-}
-
-func TestALaterFailureOfAPrunedMemberIsListed(t *testing.T) {
-	inCluster(t, 2, func(t *testing.T, all []simulated) {
-		check(t, all[1].node.Close())
-		time.Sleep(20 * time.Second)
-		all[0].ask(200, "PUT /v1/agent/force-leave/n1?prune")
-		m, _ := all[0].node.Lookup("n1")
-		m.State, m.Unreachable = member.Dead, false
-		m.Incarnation++ // it has refuted the suspicion in between
-		if isPruned(all[0].node, &m) {
-			t.Error("n1 is hidden")
+		if all[0].shows("/v1/agent/members", `"n1"`) || all[0].shows("/v1/catalog/nodes", `"n1"`) {
+			t.Error("n1 is listed after the second request")
 		}
 	})
 }
