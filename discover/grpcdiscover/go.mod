@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20270103134637-8e349d5cf61c
+	github.com/hearsay-gossip/hearsay v0.0.0-20270103140405-5cce3d2690be
 	google.golang.org/grpc v1.63.2
 )
 
