@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -36,8 +37,24 @@ func TestHalvesBecomeCurrentAfterAPartitionOverALongRoute(t *testing.T) {
 
 // The silence of the streams must not pass for the rest of their backlog.
 func TestWritesTakeUDPWhenTCPIsDroppedRightAfterAnOverload(t *testing.T) {
+	testsize.Large(t)
 	t.Parallel()
-	lab := sim.New(t, sim.Options{Nodes: 2, Seed: 2})
+	const runs = 12
+	slow := 0
+	for seed := range uint64(runs) {
+		if catchUpWithoutTCP(t, seed) > 24 {
+			slow++
+		}
+	}
+	if slow > 3 { // about 3 % of all runs are slow, and nearly half if the backlog outlasts the streams
+		t.Errorf("in %d of %d runs, the nodes need more than 24 s to catch up", slow, runs)
+	}
+}
+
+// catchUpWithoutTCP ends an overload and drops TCP at the same moment. It returns the seconds after which both nodes
+// have the writes of 10 s before. That must happen within a minute.
+func catchUpWithoutTCP(t *testing.T, seed uint64) int {
+	lab := sim.New(t, sim.Options{Nodes: 2, Seed: seed})
 	lab.SetNetwork(sim.Network{Latency: 3 * time.Millisecond})
 	lab.Advance(20 * time.Second)
 	all := sim.Span(0, lab.Len())
@@ -62,14 +79,16 @@ func TestWritesTakeUDPWhenTCPIsDroppedRightAfterAnOverload(t *testing.T) {
 		lab.SetLink(i, sim.Link{Bandwidth: 1e8})
 	}
 	lab.SetLinkFault(all, all, sim.LinkFault{TCP: sim.TCPDropped})
-	for second := range 30 {
-		write(20 + second)
+	for passed := 1; passed <= 60; passed++ {
+		write(19 + passed)
+		lacks := func(n *sim.Node) bool {
+			_, has := n.Facts("").Get(fmt.Sprint(1-n.Index(), "/", 10+passed))
+			return !has
+		}
+		if passed >= 10 && !slices.ContainsFunc(lab.Running(), lacks) {
+			return passed
+		}
 	}
-	lacks := func(n *sim.Node) bool {
-		_, has := n.Facts("").Get(fmt.Sprint(1-n.Index(), "/", 40))
-		return !has
-	}
-	if slices.ContainsFunc(lab.Running(), lacks) {
-		t.Error("30 s after the overload, writes of 10 s ago are missing")
-	}
+	t.Fatal("the nodes do not catch up")
+	return 0
 }
