@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hearsay-gossip/hearsay v0.0.0-20270103142056-604957b78047
+	github.com/hearsay-gossip/hearsay v0.0.0-20270103145959-528b8a8b5140
 )
 
 require (

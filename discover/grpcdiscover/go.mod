@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20270103142056-604957b78047
+	github.com/hearsay-gossip/hearsay v0.0.0-20270103145959-528b8a8b5140
 	google.golang.org/grpc v1.63.2
 )
 
