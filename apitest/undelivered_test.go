@@ -133,6 +133,41 @@ func TestANodeThatIsCutOffReportsALoss(t *testing.T) {
 	}
 }
 
+func TestLeaveDoesNotWaitForAPeerWhoseProcessHasEnded(t *testing.T) {
+	forEachLastWord(t, func(t *testing.T, s *stoppingJob) {
+		closeNode(t, s.server)
+		s.produce(10)
+		if took, err := s.leaveWithin(time.Hour); !errors.Is(err, ErrUndelivered) || took > 3*leaveGrace {
+			t.Errorf("Leave = %v after %v", err, took)
+		}
+	})
+}
+
+func TestLeaveWaitsForAPeerThatIsOnlySilent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStoppingJob(t, lastWrite)
+		s.isCut.Store(true)
+		time.AfterFunc(15*time.Second, func() { s.isCut.Store(false) })
+		s.produce(10)
+		s.mustDeliver()
+	})
+}
+
+func TestANodePublishesMetadataWhileLeaveWaits(t *testing.T) {
+	forEachLastWord(t, func(t *testing.T, s *stoppingJob) {
+		s.produce(300_000)
+		var leave sync.WaitGroup
+		defer leave.Wait()
+		leave.Go(s.mustDeliver)
+		time.Sleep(leaveWait)
+		mustSucceed(t, s.job.Meta().Set(t.Context(), "health", []byte("critical")))
+		time.Sleep(2 * time.Second)
+		if got := s.server.MetaOf(s.job.Self().ID)["health"]; string(got) != "critical" {
+			t.Errorf("the server has the value %q", got)
+		}
+	})
+}
+
 func TestDataFromBeforeAPartitionIsNoLoss(t *testing.T) {
 	forEachLastWord(t, func(t *testing.T, s *stoppingJob) {
 		s.produce(10)

@@ -39,7 +39,8 @@ func (d *Driver) drain(ctx context.Context, began core.Time, goodbyeAt time.Time
 	}
 }
 
-// acceptsData reports whether the node takes new writes and messages from its application.
+// acceptsData reports whether the node takes new KV writes and messages from its application. Metadata is not
+// affected: Leave does not wait for it, and it carries the health of the node's services.
 func (p *protocol) acceptsData() bool { return p.leaving == nil && p.drains == 0 }
 
 // drainer is the state of one call of [Driver.drain].
@@ -115,6 +116,8 @@ func (l *Loop) countPeers(began core.Time) (c peerCount) {
 	now := l.Now()
 	for i := 1; i < l.Machine.Len(); i++ {
 		switch v := l.Machine.Member(i); {
+		case v.Abandoned && v.Refused: // its process has ended, but a pair has no witness who could confirm the death
+			c.unreachable++
 		case !v.Claim.State.Gone():
 			c.live++
 			if now.Sub(max(began, l.heard[v.ID])) < stopSilence {

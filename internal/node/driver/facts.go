@@ -122,6 +122,9 @@ func (l *Loop) publishClock() {
 // Write implements [view.Replica].
 func (r replica) Write(ctx context.Context, f func(view.Machine, func(core.Input))) error {
 	return r.Driver.Write(ctx, func(l *Loop) error {
+		if !l.acceptsData() {
+			return view.ErrLeft
+		}
 		if l.Machine.SharedOverdue(l.Now()) { // f must not read a value that has expired
 			l.Step(core.Flush{})
 		}
