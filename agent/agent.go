@@ -488,9 +488,15 @@ func (a *Agent) sayGoodbye() {
 	a.logLeft(ctx, report, err)
 }
 
+// withdrawAfter is how long the services of a stopping agent stay in discovery while its goodbye waits for unsent data.
+// An ordinary goodbye comes sooner, and removes all services with a single message.
+const withdrawAfter = time.Second
+
 // leave makes the agent unready first, because the node refuses writes while it hands over its last data.
 func (a *Agent) leave(ctx context.Context) (hearsay.LeaveReport, error) {
 	a.leaving.Store(true)
+	withdrawal := time.AfterFunc(withdrawAfter, func() { services.Enter(a.catalog.Own, (*services.Machine).Withdraw) })
+	defer withdrawal.Stop()
 	return a.node.Leave(ctx)
 }
 

@@ -21,6 +21,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
@@ -324,13 +325,28 @@ func TestRestartFindsItsPeersWithoutSeeds(t *testing.T) {
 	}
 }
 
-func TestAnAgentThatRefusesWritesWhileItLeavesIsNotReady(t *testing.T) {
+func TestAnAgentWhoseGoodbyeWaitsIsUnreadyAndWithdrawsItsServices(t *testing.T) {
 	dir := secret(t)
 	a := start(t, config("a", dir))
 	cfg := config("b", dir)
 	cfg.Seeds = []string{gossipOf(a)}
+	cfg.Network, cfg.PairWaits = WAN, true // b keeps waiting for a after a has stopped
 	b := start(t, cfg)
 	await(t, b, has("a", "alive"))
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if err := b.catalog.Register(catalog.Registration{Service: catalog.Service{Name: "checkout"}}, false); err != nil {
+		t.Fatal(err)
+	}
+	isPublished := func() bool {
+		for _, value := range b.node.Meta().All() {
+			if strings.Contains(string(value), "checkout") {
+				return true
+			}
+		}
+		return false
+	}
+	pollUntil(ctx, t, isPublished)
 	stop(t, a)
 	put := func() error {
 		_, err := b.node.Facts("").Put(t.Context(), "k", "v")
@@ -339,12 +355,15 @@ func TestAnAgentThatRefusesWritesWhileItLeavesIsNotReady(t *testing.T) {
 	if err := put(); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	var leave sync.WaitGroup
 	leave.Go(func() { _, _ = b.leave(ctx) }) // it waits for a, which never takes the write
 	pollUntil(ctx, t, func() bool { return put() != nil })
 	if (surface{b}).Ready() == nil {
 		t.Error("the agent is ready")
+	}
+	pollUntil(ctx, t, func() bool { return !isPublished() })
+	if self := b.node.Self(); !self.Live() {
+		t.Error("the service was published until the goodbye")
 	}
 	cancel()
 	leave.Wait()

@@ -40,7 +40,8 @@ type outbox struct {
 	pause  timer // set while the next round must wait
 	retry  timer
 
-	failure string // see [Machine.PublishFailure]
+	withdrawn bool   // see [Machine.Withdraw]
+	failure   string // see [Machine.PublishFailure]
 
 	hashes map[string]uint64 // of the values that were written, by key
 	others map[string]bool   // the other keys of this node
@@ -48,6 +49,22 @@ type outbox struct {
 
 // Publish ends [Config.Unpublished].
 func (o *outbox) Publish() { o.closed = false }
+
+// Withdraw removes this node's services from its metadata for the rest of the run, so that the other members stop
+// offering them. The services stay registered and saved, and the next run publishes them again.
+func (o *outbox) Withdraw() {
+	o.withdrawn = true
+	o.putAll()
+}
+
+// putAll marks all buckets as outdated.
+func (o *outbox) putAll() {
+	for i, b := range o.hosts.self.buckets {
+		if b != nil {
+			o.put(i)
+		}
+	}
+}
 
 // put marks a bucket as outdated.
 func (o *outbox) put(i int) {
@@ -100,7 +117,7 @@ func (o *outbox) writeBucket(i int) (size int) {
 	self := o.hosts.self
 	c := self.bucket(i).shown
 	var records, output, health value
-	if len(c.records) > 0 { // then all three keys are written, so that none can be refused later
+	if len(c.records) > 0 && !o.withdrawn { // then all three keys are written, so that none can be refused later
 		records, output = valueOf(o.encodeRecords(c.records)), valueOf(encodeOutput(c.output))
 		marks := slices.Clone(c.marks)
 		marks.set(stampID, stampFor(records.hash, output.hash, self.offerOf("") != nil))

@@ -57,11 +57,7 @@ func (p *publisher) publish(e *entry) {
 	}
 	p.save(e)
 	if hadNodeChecks != (self.offerOf("") != nil) { // all stamps say so
-		for i, b := range self.buckets {
-			if b != nil {
-				p.outbox.put(i)
-			}
-		}
+		p.outbox.putAll()
 	}
 }
 
