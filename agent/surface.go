@@ -67,9 +67,18 @@ func (s surface) withJoinProblem(err error) error {
 		return err
 	}
 	if problem := s.reads.stats().JoinProblem; problem != "" {
-		return fmt.Errorf("%w: %s", err, problem)
+		return withCause(err, problem)
 	}
 	return err
+}
+
+// withCause adds a cause to an error. The cause precedes the advice to bootstrap, which is only the last resort.
+func withCause(err error, cause string) error {
+	if unloaded, ok := errors.AsType[door.Unloaded](err); ok {
+		unloaded.Cause = fmt.Errorf("%w: %s", unloaded.Cause, cause)
+		return unloaded
+	}
+	return fmt.Errorf("%w: %s", err, cause)
 }
 
 // readyWait is how long Ready waits for an agent that has found its cluster and is loading. That is
