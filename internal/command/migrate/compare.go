@@ -120,11 +120,11 @@ func (c *Comparison) keys(ctx context.Context, from *Consul, to *client.Client) 
 }
 
 func (c *Comparison) comparePairs(theirs []consulPair, pairs []api.KVPair) {
-	isInUse := keysOfHolders(theirs)
 	ours := make(map[string]*api.KVPair, len(pairs))
 	for i := range pairs {
 		ours[pairs[i].Key] = &pairs[i]
 	}
+	isInUse := keysOfHolders(theirs, slices.Sorted(maps.Keys(ours)))
 	for _, p := range theirs {
 		switch q := ours[p.Key]; {
 		case q != nil && bytes.Equal(p.Value, q.Value) && p.Flags == q.Flags:
@@ -142,7 +142,8 @@ func (c *Comparison) comparePairs(theirs []consulPair, pairs []api.KVPair) {
 }
 
 // keysOfHolders returns a test for the keys that are locked, or lie in the folder of a program that holds a lock.
-func keysOfHolders(pairs []consulPair) func(key string) bool {
+// A folder counts only if it has been imported, that is, if it contains one of the sorted keys in imported.
+func keysOfHolders(pairs []consulPair, imported []string) func(key string) bool {
 	locked := make(map[string]bool)
 	var folders []string
 	for _, p := range pairs {
@@ -150,7 +151,9 @@ func keysOfHolders(pairs []consulPair) func(key string) bool {
 			continue
 		}
 		locked[p.Key] = true
-		if prefix := prefixFor(p.Key); strings.HasSuffix(prefix, "/") {
+		prefix := prefixFor(p.Key)
+		first, _ := slices.BinarySearch(imported, prefix)
+		if strings.HasSuffix(prefix, "/") && first < len(imported) && strings.HasPrefix(imported[first], prefix) {
 			folders = append(folders, prefix)
 		}
 	}

@@ -27,3 +27,17 @@ func TestTheKeysOfALockHolderAreNoDifference(t *testing.T) {
 		t.Errorf("got %+v", c)
 	}
 }
+
+func TestAFolderThatWasNeverImportedDiffersDespiteALock(t *testing.T) {
+	theirs := []consulPair{
+		{KVPair: api.KVPair{Key: "vault/core/lock"}, Session: "s"},
+		{KVPair: api.KVPair{Key: "vault/logical/secret"}},
+	}
+	for _, ours := range [][]api.KVPair{nil, {{Key: "app/a"}, {Key: "vault2/a"}}} {
+		var c Comparison
+		c.comparePairs(theirs, ours)
+		if !slices.Equal(c.Differences, []string{"key vault/logical/secret: only in Consul"}) {
+			t.Errorf("beside %d other keys: got %+v", len(ours), c)
+		}
+	}
+}
