@@ -30,7 +30,7 @@ type LeaveReport struct {
 //
 // If the node then still holds the only copy of a write or a broadcast, and a live member could take it, Leave keeps
 // waiting until the deadline of ctx, less up to a second for the goodbye. Without a deadline, Leave takes five seconds
-// at most. New writes and broadcasts fail with [ErrLeft] during this wait. If the time runs out, or the node is cut off
+// at most. New KV writes and broadcasts fail with [ErrLeft] during this wait. If the time runs out, or the node is cut off
 // from its cluster or has not reached its seeds, the node leaves all the same and the error is [ErrUndelivered]. That does
 // not apply to writes that stay in [Config.DataDir], to a single node, or when all other members have left too.
 func (n *Node) Leave(ctx context.Context) (LeaveReport, error) {

@@ -133,12 +133,20 @@ func TestANodeThatIsCutOffReportsALoss(t *testing.T) {
 	}
 }
 
-func TestLeaveDoesNotWaitForAPeerWhoseProcessHasEnded(t *testing.T) {
-	forEachLastWord(t, func(t *testing.T, s *stoppingJob) {
+func TestLeaveWaitsForAPeerThatRestarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStoppingJob(t, lastWrite)
 		closeNode(t, s.server)
 		s.produce(10)
-		if took, err := s.leaveWithin(time.Hour); !errors.Is(err, ErrUndelivered) || took > 3*leaveGrace {
-			t.Errorf("Leave = %v after %v", err, took)
+		var leave sync.WaitGroup
+		var err error
+		leave.Go(func() { _, err = s.leaveWithin(time.Minute) })
+		time.Sleep(3 * time.Second)
+		server := s.start(1, withLANTiming, func(c *Config) { c.Epoch, c.Seeds = c.Epoch+1, []string{addrOf(2).String()} })
+		leave.Wait()
+		time.Sleep(2 * factsInterval)
+		if _, arrived := server.Facts("").Get("result"); err != nil || !arrived {
+			t.Errorf("Leave = %v; the write has arrived: %v", err, arrived)
 		}
 	})
 }

@@ -28,8 +28,6 @@ type View struct {
 	// Abandoned: this node goes on without it. It was the only other member that was left, and
 	// is unreachable.
 	Abandoned bool
-	// Refused: it is accused because its host refuses connections to its port.
-	Refused bool
 	// Crashed: it is dead, and its host refuses connections to its port. So its process has ended,
 	// and is not behind a partition.
 	Crashed bool
@@ -85,7 +83,7 @@ func (t *table) view(e *entry) View {
 		ID: e.ID(), Name: e.Name(), Addr: e.Addr(), Record: e.SignedRecord, Claim: e.claim(),
 		Since: e.since, By: e.accuser(), Rival: e.rival, Unreachable: e.suspicion.unreachable, Abandoned: e.suspicion.abandoned,
 		Degraded: e.complaints.degraded != 0, Flapping: e.flapping.until != 0, Confirmed: e.suspicion.confirmed, Crashed: e.hasCrashed(),
-		Refused: e.refused, Shielded: e.shielded, Standing: t.standing(e),
+		Shielded: e.shielded, Standing: t.standing(e),
 	}
 	if e == t.self {
 		v.Addr = t.cfg.Addrs[0] // with its IPv6 zone, which means something on this host alone

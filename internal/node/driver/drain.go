@@ -116,8 +116,6 @@ func (l *Loop) countPeers(began core.Time) (c peerCount) {
 	now := l.Now()
 	for i := 1; i < l.Machine.Len(); i++ {
 		switch v := l.Machine.Member(i); {
-		case v.Abandoned && v.Refused: // its process has ended, but a pair has no witness who could confirm the death
-			c.unreachable++
 		case !v.Claim.State.Gone():
 			c.live++
 			if now.Sub(max(began, l.heard[v.ID])) < stopSilence {
