@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"runtime/debug"
 	"strconv"
 	"strings"
 	"testing"
@@ -63,8 +62,6 @@ func TestMain(m *testing.M) {
 	if _, isReplay := os.LookupEnv(SeedVariable); !isReplay { // a printed seed has been shifted already
 		shiftSeed = testseed.Shift[uint64]
 	}
-	// Some large tests hold gigabytes, and the Makefile lets the heap grow to five times that.
-	debug.SetMemoryLimit(6 << 30)
 	os.Exit(testseed.Tests{M: m}.Run())
 }
 

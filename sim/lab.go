@@ -99,6 +99,7 @@ func Prepare(t TB, opts Options) *Lab {
 			t.Logf("sim: random seed %d, %d nodes, failed at %v with trace hash %016x; to replay, in the directory of the package:\n\t%s=%d go test -run '%s'",
 				c.seed, c.Len(), c.Now(), c.Hash(), SeedVariable, c.seed, pattern(t.Name()))
 		}
+		c = nil // package testing keeps this function until all parallel tests have ended
 	})
 	return l
 }

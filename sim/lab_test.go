@@ -2,10 +2,12 @@ package sim
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -294,4 +296,17 @@ func TestSpanNamesAGroup(t *testing.T) {
 		}
 	}()
 	Span(5, 2)
+}
+
+func TestAFinishedTestDoesNotKeepItsCluster(t *testing.T) {
+	r := new(recorder)
+	cluster := weak.Make(New(r, Options{Nodes: 2}).cluster)
+	for _, cleanup := range r.cleanups {
+		cleanup()
+	}
+	runtime.GC()
+	if cluster.Value() != nil {
+		t.Error("the cluster is still in memory")
+	}
+	runtime.KeepAlive(r)
 }
