@@ -51,8 +51,8 @@ func TestWritesTakeUDPWhenTCPIsDroppedRightAfterAnOverload(t *testing.T) {
 	}
 }
 
-// catchUpWithoutTCP ends an overload and drops TCP at the same moment. It returns the seconds after which both nodes
-// have the writes of 10 s before. That must happen within a minute.
+// catchUpWithoutTCP ends an overload and drops TCP at the same moment. It returns the seconds from which on both nodes
+// always have the writes of 10 s before. That must happen within 45 s.
 func catchUpWithoutTCP(t *testing.T, seed uint64) int {
 	lab := sim.New(t, sim.Options{Nodes: 2, Seed: seed})
 	lab.SetNetwork(sim.Network{Latency: 3 * time.Millisecond})
@@ -79,16 +79,19 @@ func catchUpWithoutTCP(t *testing.T, seed uint64) int {
 		lab.SetLink(i, sim.Link{Bandwidth: 1e8})
 	}
 	lab.SetLinkFault(all, all, sim.LinkFault{TCP: sim.TCPDropped})
+	caughtUp := 0
 	for passed := 1; passed <= 60; passed++ {
 		write(19 + passed)
 		lacks := func(n *sim.Node) bool {
 			_, has := n.Facts("").Get(fmt.Sprint(1-n.Index(), "/", 10+passed))
 			return !has
 		}
-		if passed >= 10 && !slices.ContainsFunc(lab.Running(), lacks) {
-			return passed
+		if passed < 10 || slices.ContainsFunc(lab.Running(), lacks) {
+			caughtUp = passed + 1
 		}
 	}
-	t.Fatal("the nodes do not catch up")
-	return 0
+	if caughtUp > 45 {
+		t.Fatalf("a node is behind after %d s", caughtUp-1)
+	}
+	return caughtUp
 }

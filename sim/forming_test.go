@@ -105,9 +105,16 @@ func TestAProcessThatEndsAfterARushIsKnownAtOnce(t *testing.T) {
 		until(t, c, time.Minute, "full views", c.Full)
 		c.Run(5 * time.Second)
 		c.Kill(n - 1)
-		took := until(t, c, time.Minute, "dead everywhere", func() bool { return c.All(member.Dead, n-1) })
-		if f := c.Stats().FalseDeaths; took > 2500*time.Millisecond || f > 0 { // the last member may need just over 2 s
-			t.Errorf("seed %d: known to all after %v, with %d false deaths", seed, took, f)
+		c.Run(2 * time.Second)
+		informed := 0
+		for i := range n - 1 {
+			if c.StateOf(i, n-1) == member.Dead {
+				informed++
+			}
+		}
+		c.Run(500 * time.Millisecond) // the last member may need just over 2 s
+		if all, f := c.All(member.Dead, n-1), c.Stats().FalseDeaths; informed <= n/2 || !all || f > 0 {
+			t.Errorf("seed %d: known to %d members after 2 s, and to all after 2.5 s: %v; %d false deaths", seed, informed, all, f)
 		}
 	}
 }
