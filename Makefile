@@ -65,7 +65,7 @@ sim: ## the whole simulation corpus
 	LARGE_TESTS=1 $(GO) test ./sim -count=1 -timeout=80m -run TestCorpus -args -corpus=full
 
 seeds: ## the simulated tests with other random seeds: those of TEST_SEED, or else of the commit
-	TEST_SEED=$${TEST_SEED:-$$(tools/seed)} LARGE_TESTS=1 $(GO) test -vet=off -timeout=35m ./sim/... ./rotation
+	tools/seeds
 
 PLANS ?= 1500
 stores: ## KV stores without the rest of the protocol, for PLANS random seeds
