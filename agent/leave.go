@@ -1,0 +1,50 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+)
+
+func (a *Agent) sayGoodbye() {
+	ctx, cancel := context.WithTimeout(context.Background(), a.cfg.LeaveTimeout)
+	defer cancel()
+	report, err := a.leave(ctx)
+	a.logLeft(ctx, report, err)
+}
+
+// withdrawAfter is how long the services of a stopping agent stay in discovery while its goodbye waits for unsent data.
+// An ordinary goodbye comes sooner, and removes all services with a single message.
+const withdrawAfter = time.Second
+
+// leave makes the agent unready first, because the node refuses writes while it hands over its last data.
+func (a *Agent) leave(ctx context.Context) (hearsay.LeaveReport, error) {
+	a.leaving.Store(true)
+	withdrawal := time.AfterFunc(withdrawAfter, a.withdrawServices)
+	defer withdrawal.Stop()
+	return a.node.Leave(ctx)
+}
+
+func (a *Agent) withdrawServices() {
+	if self := a.node.Self(); self.Live() {
+		a.cfg.Logger.Info("delivering unsent data before leaving; this agent's services are withdrawn")
+		services.Enter(a.catalog.Own, (*services.Machine).Withdraw)
+	}
+}
+
+// logLeft logs the result of a leave, as a warning if data may be lost or no member has confirmed it.
+func (a *Agent) logLeft(ctx context.Context, report hearsay.LeaveReport, err error) {
+	level := slog.LevelInfo
+	if errors.Is(err, hearsay.ErrUndelivered) || (err != nil && report.Acked == 0) {
+		level = slog.LevelWarn
+	}
+	attrs := []any{"asked", report.Asked, "acked", report.Acked}
+	if err != nil {
+		attrs = append(attrs, "err", err)
+	}
+	a.cfg.Logger.Log(ctx, level, "left", attrs...)
+}
