@@ -234,7 +234,7 @@ func (migrateCompareCmd) Help() string {
 	return "Compares the passing instances of each service by node, ID, address, port and tags. " +
 		"It also compares the value and flags of each key in Consul, and Consul's policies, roles, tokens and prepared queries. " +
 		"It prints the differences, and exits with code 1 if there are any. " +
-		"Keys beside a lock that is held in Consul cause only a warning, because their program is still writing them.\n\n" + consulAccess
+		"After a first import, keys beside a lock that is held in Consul cause only a warning, because their program is still writing them.\n\n" + consulAccess
 }
 
 func (c *migrateCompareCmd) Run(t *terminal) error {
