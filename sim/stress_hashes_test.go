@@ -14,7 +14,7 @@ import (
 
 // These runs reach the code that a calm cluster never needs: congestion control, the window for KV writes, the
 // fallback to TCP and the initial sync. A change that is meant to keep the behavior must keep their hashes.
-func TestEachKindOfStressKeepsItsTraceHash(t *testing.T) {
+func TestSameHashInEveryProcessAndBuildUnderStress(t *testing.T) {
 	testsize.Slow(t)
 	const golden = "testdata/stress-hashes.txt"
 	var got strings.Builder
