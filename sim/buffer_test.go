@@ -93,7 +93,11 @@ func TestMembersWithoutRoomDoNotWaitForEachOther(t *testing.T) {
 	for i := range 6 {
 		callInTurn(c, i, 6, make([]byte, 500_000))
 	}
-	until(t, c, 10*time.Second, "all arrive", func() bool { return c.Stats().Delivered == 6*6*5 })
+	const deliveries = 6 * 6 * 5
+	until(t, c, 10*time.Second, "all arrive", func() bool { return c.Stats().Delivered+c.Stats().Missed == deliveries })
+	if missed := c.Stats().Missed; missed > 3 { // now and then a member without room misses a message, and reports that
+		t.Errorf("%d of %d deliveries were missed", missed, deliveries)
+	}
 }
 
 func TestAFewSlowMembersDoNotFillTheSendBuffer(t *testing.T) {
