@@ -14,9 +14,9 @@ import (
 )
 
 // smallBuffers returns a cluster with an eighth of the usual limits, which take less to fill.
-func smallBuffers(t *testing.T, nodes int) *Cluster {
+func smallBuffers(t *testing.T, nodes int, seed uint64) *Cluster {
 	limits := broadcast.Limits{MessageSize: 512 << 10, WindowBytes: 2 << 20, InFlightBytes: 1 << 20}
-	c := newCluster(t, Options{Nodes: nodes, Seed: 1, EventLimits: limits})
+	c := newCluster(t, Options{Nodes: nodes, Seed: seed, EventLimits: limits})
 	c.StartAll(0)
 	c.Run(15 * time.Second)
 	return c
@@ -43,7 +43,7 @@ func TestSendersWaitWhenMoreIsUnderWayThanMembersKeep(t *testing.T) {
 	for _, tt := range []struct{ nodes, origins, size, calls, bandwidth int }{
 		{6, 3, 20_000, 150, 1e6}, {8, 8, 500_000, 6, 5e6}, {10, 10, 250_000, 8, 20e6},
 	} {
-		c := smallBuffers(t, tt.nodes)
+		c := smallBuffers(t, tt.nodes, 1)
 		c.ShareLink(span(0, tt.nodes), Link{Bandwidth: tt.bandwidth, Queue: 400 * time.Millisecond})
 		for i := range tt.origins {
 			callInTurn(c, i, tt.calls, make([]byte, tt.size))
@@ -85,18 +85,30 @@ func TestTheLastMemberGetsItsLastChunksAfterAnOverload(t *testing.T) {
 	}
 }
 
+// Six senders hardly ever fill the buffers of a member, and eight senders fill the buffers of all members.
 func TestMembersWithoutRoomDoNotWaitForEachOther(t *testing.T) {
 	testsize.Large(t)
 	t.Parallel()
-	c := smallBuffers(t, 6)
-	c.ShareLink(span(0, 6), Link{Bandwidth: 20e6, Queue: 400 * time.Millisecond})
-	for i := range 6 {
-		callInTurn(c, i, 6, make([]byte, 500_000))
-	}
-	const deliveries = 6 * 6 * 5
-	until(t, c, 10*time.Second, "all arrive", func() bool { return c.Stats().Delivered+c.Stats().Missed == deliveries })
-	if missed := c.Stats().Missed; missed > 3 { // now and then a member without room misses a message, and reports that
-		t.Errorf("%d of %d deliveries were missed", missed, deliveries)
+	for _, tt := range []struct {
+		nodes, calls, runs int
+		most               time.Duration
+	}{{6, 6, 1, 10 * time.Second}, {8, 4, 5, 38 * time.Second}} {
+		took := testseed.Median(tt.runs, func(seed uint64) time.Duration {
+			c := smallBuffers(t, tt.nodes, seed)
+			c.ShareLink(span(0, tt.nodes), Link{Bandwidth: 20e6, Queue: 400 * time.Millisecond})
+			for i := range tt.nodes {
+				callInTurn(c, i, tt.calls, make([]byte, 500_000))
+			}
+			want := uint64(tt.nodes * tt.calls * (tt.nodes - 1))
+			took := until(t, c, 4*time.Minute, "all arrive", func() bool { return c.Stats().Delivered+c.Stats().Missed == want })
+			if missed := c.Stats().Missed; missed > want/50 { // now and then a member misses a message, and reports that
+				t.Errorf("%d nodes: %d of %d deliveries were missed", tt.nodes, missed, want)
+			}
+			return took
+		})
+		if took > tt.most {
+			t.Errorf("%d nodes: all messages have arrived after %v, want at most %v", tt.nodes, took, tt.most)
+		}
 	}
 }
 
@@ -104,7 +116,7 @@ func TestAFewSlowMembersDoNotFillTheSendBuffer(t *testing.T) {
 	testsize.Large(t)
 	t.Parallel()
 	for _, slow := range []int{1, 2} {
-		c := smallBuffers(t, 5*slow)
+		c := smallBuffers(t, 5*slow, 1)
 		c.ShareLink(span(0, 4*slow), Link{Bandwidth: slow * 1e6, Queue: 400 * time.Millisecond})
 		c.ShareLink(span(4*slow, 5*slow), Link{Bandwidth: slow * 20_000})
 		callInTurn(c, 0, 100, make([]byte, 60_000))
@@ -132,7 +144,7 @@ func TestASilentMemberHoldsBackNoLargeMessageOnAWideLink(t *testing.T) {
 func TestASlowMemberDoesNotFillItsLinkWithAnswersToPulls(t *testing.T) {
 	testsize.Large(t)
 	t.Parallel()
-	c := smallBuffers(t, 5)
+	c := smallBuffers(t, 5, 1)
 	c.ShareLink(span(0, 4), Link{Bandwidth: 1_500_000, Queue: 400 * time.Millisecond})
 	c.ShareLink([]int{4}, Link{Bandwidth: 50_000, Queue: 400 * time.Millisecond})
 	for i := range 3 {
