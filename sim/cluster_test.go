@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -44,21 +46,24 @@ func span(from, to int) []int {
 }
 
 func TestIdleClusterSendsTwoPacketsANodeAndSecond(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	for _, n := range []int{8, 32, 100} {
-		c := formed(t, n, 1)
-		c.Run(20 * time.Second)
-		before := c.Stats()
-		c.Run(100 * time.Second)
-		after := c.Stats()
-		if frames := after.Frames - before.Frames; frames != 0 {
-			t.Errorf("n = %d: %d frames sent while idle", n, frames)
-		}
-		perNode := float64(after.Packets-before.Packets) / float64(100*n)
-		if perNode < 1.99 || perNode > 2.01 {
-			t.Errorf("n = %d: %.3f packets per node and second, want 2", n, perNode)
-		}
-		bytes := float64(after.Bytes-before.Bytes) / float64(100*n)
+		bytes := testseed.Median(3, func(seed uint64) float64 {
+			c := formed(t, n, seed)
+			c.Run(20 * time.Second)
+			before := c.Stats()
+			c.Run(100 * time.Second)
+			after := c.Stats()
+			if frames := after.Frames - before.Frames; frames != 0 {
+				t.Errorf("n = %d: %d frames sent while idle", n, frames)
+			}
+			perNode := float64(after.Packets-before.Packets) / float64(100*n)
+			if perNode < 1.99 || perNode > 2.01 {
+				t.Errorf("n = %d: %.3f packets per node and second, want 2", n, perNode)
+			}
+			return float64(after.Bytes-before.Bytes) / float64(100*n)
+		})
 		if bytes > 60 { // a ping is 14 bytes, an ack 15, a coordinate about 20, a clock 8
 			t.Errorf("n = %d: %.1f payload bytes per node and second", n, bytes)
 		}
