@@ -247,7 +247,7 @@ func TestAFleetDoesNotGrowWithItsAge(t *testing.T) {
 	}
 }
 
-// BenchmarkAYearOfAFleet logs the figures of docs/reference/benchmarks.md. Run it with -v.
+// BenchmarkAYearOfAFleet logs how memory and disk use grow in a simulated year. Run it with -v.
 func BenchmarkAYearOfAFleet(b *testing.B) {
 	testsize.Large(b)
 	for b.Loop() {
