@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"strings"
 	"sync"
@@ -259,6 +260,32 @@ func TestANodeThatHasNotFoundItsClusterReportsALoss(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestANodeWhoseSeedsDoNotExistReportsNoLoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first := newVirtual(t).start(2, func(c *Config) {
+			c.Seeds, c.Resolver = []string{"seed.example"}, failingResolver{&net.DNSError{IsNotFound: true}}
+		})
+		mustSucceed(t, first.WaitReady(t.Context()))
+		put(t, first, "result", "v")
+		mustSucceed(t, first.Shutdown(t.Context()))
+	})
+}
+
+func TestAJoinWhileLeaveWaitsFindsATakerForTheData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStoppingJob(t, lastWrite)
+		closeNode(t, s.server)
+		s.server = s.start(3, withLANTiming, withoutSeeds)
+		s.produce(10)
+		var leave sync.WaitGroup
+		defer leave.Wait()
+		leave.Go(s.mustDeliver)
+		time.Sleep(3 * time.Second)
+		_, err := s.job.Join(t.Context(), addrOf(3).String())
+		mustSucceed(t, err)
+	})
 }
 
 func TestANewMemberIsNotOwedEarlierBroadcasts(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 )
 
 // timed makes a request, "METHOD PATH". It returns the answer, its warnings, and how long it took.
@@ -156,6 +157,20 @@ func TestOnlyTheStaleSideOfAPartitionWarnsAndFails(t *testing.T) {
 				t.Errorf("stale is %t, and a message has %s", stale, report)
 			}
 		}
+	})
+}
+
+// leavingAgent has begun a graceful stop.
+type leavingAgent struct{ *fake }
+
+func (leavingAgent) Ready() error { return door.ErrLeaving }
+
+func TestAWriteToAllMembersSucceedsWhileTheAgentLeaves(t *testing.T) {
+	inCluster(t, 3, func(_ *testing.T, all []simulated) {
+		cfg := all[0].server.cfg
+		cfg.Agent = leavingAgent{newFake()}
+		all[0].server = New(cfg)
+		all[0].ask(http.StatusOK, "PUT /v1/kv/k?copies=all v")
 	})
 }
 
