@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 	"github.com/hearsay-gossip/hearsay/internal/command/migrate"
 )
 
@@ -225,8 +226,9 @@ func (c *migrateRecordsCmd) copy(t *terminal, from *migrate.Consul, to *client.C
 
 type migrateCompareCmd struct {
 	connection
-	Wait time.Duration `placeholder:"TIME" help:"Repeat the comparison for up to this long, until there are no differences."`
-	From string        `arg:"" name:"address" help:"HTTP address of any Consul agent."`
+	Wait     time.Duration `placeholder:"TIME" help:"Repeat the comparison for up to this long, until there are no differences."`
+	SkipKeys []string      `placeholder:"PREFIX" sep:"none" help:"Do not compare the keys with this prefix. Repeat the flag for several prefixes."`
+	From     string        `arg:"" name:"address" help:"HTTP address of any Consul agent."`
 }
 
 // Help is shown below the line of the command.
@@ -234,39 +236,53 @@ func (migrateCompareCmd) Help() string {
 	return "Compares the passing instances of each service by node, ID, address, port and tags. " +
 		"It also compares the value and flags of each key in Consul, and Consul's policies, roles, tokens and prepared queries. " +
 		"It prints the differences, and exits with code 1 if there are any. " +
-		"After a first import, keys beside a lock that is held in Consul cause only a warning, because their program is still writing them.\n\n" + consulAccess
+		"If a program keeps writing to Consul until you move it, as Patroni does, pass its prefix to --skip-keys.\n\n" + consulAccess
 }
 
 func (c *migrateCompareCmd) Run(t *terminal) error {
+	if slices.Contains(c.SkipKeys, "") {
+		return usagef("--skip-keys: the prefix is empty, so no key would be compared")
+	}
 	from, to, err := c.both(t, c.From)
 	if err != nil {
 		return err
 	}
 	defer from.Close()
 	for end := time.Now().Add(c.Wait); ; {
-		found, err := migrate.Compare(t.ctx, from, to)
+		found, err := migrate.Compare(t.ctx, from, to, c.SkipKeys)
 		switch {
 		case err == nil && len(found.Differences) == 0:
-			if n := len(found.Extra); n > 0 {
-				t.warn(fmt.Sprintf("%s only in hearsay, such as %q: an import deletes nothing", counted(n, "key"), found.Extra[:min(n, 10)]))
-			}
-			if n := len(found.Outdated); n > 0 {
-				t.warn(fmt.Sprintf("%s out of date in hearsay, such as %q: a program holds a lock there, so copy its keys again when you move it",
-					counted(n, "key"), found.Outdated[:min(n, 10)]))
-			}
-			_, err := fmt.Fprintf(t.stdout, "the same: %s, %s, %s\n", counted(found.Instances, "passing instance"), counted(found.Keys, "key"), counted(found.Records, "record"))
-			return err
+			return printSame(t, found)
 		case time.Now().Before(end) && (err == nil || client.Retryable(err)):
 		case err != nil:
 			return err
 		default:
-			for _, line := range found.Differences {
-				fmt.Fprintln(t.stdout, escape(line))
-			}
-			return errors.New(counted(len(found.Differences), "difference"))
+			return printDifferences(t, found)
 		}
 		if !t.sleep(time.Second) {
 			return t.ctx.Err()
 		}
 	}
+}
+
+func printSame(t *terminal, found *migrate.Comparison) error {
+	if n := len(found.Extra); n > 0 {
+		t.warn(fmt.Sprintf("%s only in hearsay, such as %q: an import deletes nothing", counted(n, "key"), found.Extra[:min(n, 10)]))
+	}
+	if found.Skipped > 0 {
+		t.warn(counted(found.Skipped, "key") + " not compared: copy the skipped keys again when you move their program")
+	}
+	return t.printf("the same: %s, %s, %s\n", counted(found.Instances, "passing instance"), counted(found.Keys, "key"), counted(found.Records, "record"))
+}
+
+// printDifferences always returns an error.
+func printDifferences(t *terminal, found *migrate.Comparison) error {
+	for _, line := range found.Differences {
+		fmt.Fprintln(t.stdout, escape(line))
+	}
+	for _, prefix := range found.Busy[:min(len(found.Busy), 10)] {
+		t.warnf("a program holds a lock below %q, and may still be writing there; if you will copy its keys again when you move it, add %s",
+			prefix, cmdline.Join("--skip-keys="+prefix))
+	}
+	return errors.New(counted(len(found.Differences), "difference"))
 }

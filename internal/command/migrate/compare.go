@@ -24,14 +24,15 @@ type Comparison struct {
 	Differences              []string
 	// Extra has the keys that only hearsay has: a writer has moved, or they were deleted in Consul after an import.
 	Extra []string
-	// Outdated has the differing keys of programs that hold a lock in Consul. Such a program keeps writing until it is
-	// moved, and its keys are copied again then.
-	Outdated []string
+	// Skipped counts the keys in Consul that were not compared.
+	Skipped int
+	// Busy has the prefixes that contain both a held lock and a difference. The lock's holder may still be writing there.
+	Busy locks.Prefixes
 }
 
 // Compare compares the passing instances of all services of Consul, its keys and its records. Those
-// that only hearsay has are no difference: no client of Consul can miss them.
-func Compare(ctx context.Context, from *Consul, to *client.Client) (*Comparison, error) {
+// that only hearsay has are no difference: no client of Consul can miss them. Keys below skip are not compared.
+func Compare(ctx context.Context, from *Consul, to *client.Client, skip locks.Prefixes) (*Comparison, error) {
 	names, err := get[map[string][]string](ctx, from, "catalog/services")
 	if err != nil {
 		return nil, err
@@ -46,7 +47,7 @@ func Compare(ctx context.Context, from *Consul, to *client.Client) (*Comparison,
 			return nil, err
 		}
 	}
-	if err := c.keys(ctx, from, to); err != nil {
+	if err := c.keys(ctx, from, to, skip); err != nil {
 		return nil, err
 	}
 	r, err := ReadRecords(ctx, from)
@@ -104,7 +105,7 @@ type consulPair struct {
 	Session string // holds the key's lock
 }
 
-func (c *Comparison) keys(ctx context.Context, from *Consul, to *client.Client) error {
+func (c *Comparison) keys(ctx context.Context, from *Consul, to *client.Client, skip locks.Prefixes) error {
 	theirs, err := get[[]consulPair](ctx, from, "kv/?recurse")
 	if err != nil && !hasStatus(err, http.StatusNotFound) {
 		return err
@@ -115,48 +116,48 @@ func (c *Comparison) keys(ctx context.Context, from *Consul, to *client.Client) 
 	if err != nil {
 		return err
 	}
-	c.comparePairs(theirs, pairs)
+	c.comparePairs(theirs, pairs, skip)
 	return nil
 }
 
-func (c *Comparison) comparePairs(theirs []consulPair, pairs []api.KVPair) {
+func (c *Comparison) comparePairs(theirs []consulPair, pairs []api.KVPair, skip locks.Prefixes) {
 	ours := make(map[string]*api.KVPair, len(pairs))
-	for i := range pairs {
-		ours[pairs[i].Key] = &pairs[i]
+	for i, p := range pairs {
+		if !skip.Cover(p.Key) {
+			ours[p.Key] = &pairs[i]
+		}
 	}
-	isInUse := keysOfHolders(theirs, slices.Sorted(maps.Keys(ours)))
+	var differing []string
 	for _, p := range theirs {
 		switch q := ours[p.Key]; {
-		case q != nil && bytes.Equal(p.Value, q.Value) && p.Flags == q.Flags:
-			c.Keys++
-		case isInUse(p.Key):
-			c.Outdated = append(c.Outdated, p.Key)
+		case skip.Cover(p.Key):
+			c.Skipped++
 		case q == nil:
 			add(&c.Differences, "key %s: only in Consul", p.Key)
-		default:
+			differing = append(differing, p.Key)
+		case !bytes.Equal(p.Value, q.Value) || p.Flags != q.Flags:
 			add(&c.Differences, "key %s: another value or other flags", p.Key)
+			differing = append(differing, p.Key)
+		default:
+			c.Keys++
 		}
 		delete(ours, p.Key)
 	}
-	c.Extra = slices.Sorted(maps.Keys(ours))
+	c.Extra, c.Busy = slices.Sorted(maps.Keys(ours)), busyPrefixes(theirs, differing)
 }
 
-// keysOfHolders returns a test for the keys that are locked, or lie in the folder of a program that holds a lock.
-// A folder counts only if it has been imported, that is, if it contains one of the sorted keys in imported.
-func keysOfHolders(pairs []consulPair, imported []string) func(key string) bool {
-	locked := make(map[string]bool)
-	var folders []string
+// busyPrefixes returns the prefix of each lock holder that has any of the differing keys.
+func busyPrefixes(pairs []consulPair, differing []string) locks.Prefixes {
+	slices.Sort(differing)
+	var busy []string
 	for _, p := range pairs {
 		if p.Session == "" {
 			continue
 		}
-		locked[p.Key] = true
 		prefix := prefixFor(p.Key)
-		first, _ := slices.BinarySearch(imported, prefix)
-		if strings.HasSuffix(prefix, "/") && first < len(imported) && strings.HasPrefix(imported[first], prefix) {
-			folders = append(folders, prefix)
+		if first, _ := slices.BinarySearch(differing, prefix); first < len(differing) && strings.HasPrefix(differing[first], prefix) {
+			busy = append(busy, prefix)
 		}
 	}
-	prefixes := locks.NewPrefixes(folders)
-	return func(key string) bool { return locked[key] || prefixes.Cover(key) }
+	return locks.NewPrefixes(busy)
 }
