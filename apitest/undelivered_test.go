@@ -211,6 +211,23 @@ func TestWritesInADataDirectoryDoNotHoldUpALeave(t *testing.T) {
 	})
 }
 
+func TestLeaveDoesNotWarnOfAWriteThatAReturnedPeerHasFetched(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		var log recorder
+		s := newStoppingJob(t, lastWrite, func(c *Config) { c.DataDir, c.Epoch, c.Logger = dir, 0, log.logger() })
+		mustSucceed(t, s.server.Shutdown(t.Context()))
+		s.produce(10)
+		time.Sleep(time.Second)
+		s.server = s.start(1, withLANTiming, func(c *Config) { c.Epoch, c.Seeds = c.Epoch+1, []string{addrOf(2).String()} })
+		mustSucceed(t, s.server.WaitReady(t.Context()))
+		s.mustDeliver()
+		if log.count("leaving while no other member has confirmed the last KV writes") > 0 {
+			t.Error("the job has warned of a write that the server has")
+		}
+	})
+}
+
 func TestLeaveDeliversAllThatASteadyWriterHasWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, last := newStoppingJob(t, lastWrite), ""

@@ -83,7 +83,9 @@ func (s *spreading) look() {
 	if len(s.waiting) == 0 {
 		return
 	}
-	if s.leaving != nil || s.Machine.Live() < 2 || s.Machine.Spreading() == 0 {
+	// A write from before a member joined or returned is not spreading, but that member may be its only taker.
+	isSpread := s.Machine.Spreading() == 0 && !s.Machine.SharedOnlyHere()
+	if s.leaving != nil || s.Machine.Live() < 2 || isSpread {
 		for _, call := range s.waiting {
 			close(call)
 		}
