@@ -18,8 +18,9 @@ func (a *Agent) sayGoodbye() {
 }
 
 // withdrawAfter is how long the services of a stopping agent stay in discovery while its goodbye waits for unsent data.
-// An ordinary goodbye comes sooner, and removes all services with a single message.
-const withdrawAfter = time.Second
+// An ordinary goodbye comes sooner, and removes all services with a single message. Even an ordinary goodbye is a
+// second late if a silent member has not confirmed a recent write.
+const withdrawAfter = 1500 * time.Millisecond
 
 // leave makes the agent unready first, because the node refuses writes while it hands over its last data.
 func (a *Agent) leave(ctx context.Context) (hearsay.LeaveReport, error) {
