@@ -281,7 +281,7 @@ func printDifferences(t *terminal, found *migrate.Comparison) error {
 		fmt.Fprintln(t.stdout, escape(line))
 	}
 	for _, prefix := range found.Busy[:min(len(found.Busy), 10)] {
-		t.warnf("a program holds a lock below %q, and may still be writing there; if you will copy its keys again when you move it, add %s",
+		t.warnf("a program holds a lock below %q; repeat the import, and if that program keeps changing its keys, add %s and copy them when you move it",
 			prefix, cmdline.Join("--skip-keys="+prefix))
 	}
 	return errors.New(counted(len(found.Differences), "difference"))

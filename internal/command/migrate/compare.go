@@ -26,7 +26,7 @@ type Comparison struct {
 	Extra []string
 	// Skipped counts the keys in Consul that were not compared.
 	Skipped int
-	// Busy has the prefixes that contain both a held lock and a difference. The lock's holder may still be writing there.
+	// Busy has the folders that contain both a held lock and a difference. The lock's holder may still be writing there.
 	Busy locks.Prefixes
 }
 
@@ -146,15 +146,16 @@ func (c *Comparison) comparePairs(theirs []consulPair, pairs []api.KVPair, skip 
 	c.Extra, c.Busy = slices.Sorted(maps.Keys(ours)), busyPrefixes(theirs, differing)
 }
 
-// busyPrefixes returns the prefix of each lock holder that has any of the differing keys.
+// busyPrefixes returns the folder of each lock holder that has any of the differing keys. It leaves out locks at the top
+// level, because the name of such a lock may also begin unrelated keys.
 func busyPrefixes(pairs []consulPair, differing []string) locks.Prefixes {
 	slices.Sort(differing)
 	var busy []string
 	for _, p := range pairs {
-		if p.Session == "" {
+		prefix := prefixFor(p.Key)
+		if p.Session == "" || !strings.HasSuffix(prefix, "/") {
 			continue
 		}
-		prefix := prefixFor(p.Key)
 		if first, _ := slices.BinarySearch(differing, prefix); first < len(differing) && strings.HasPrefix(differing[first], prefix) {
 			busy = append(busy, prefix)
 		}

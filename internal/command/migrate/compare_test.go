@@ -34,6 +34,15 @@ func TestAHeldLockExcusesNoDifference(t *testing.T) {
 	}
 }
 
+func TestALockAtTheTopLevelMakesNoOtherKeyBusy(t *testing.T) {
+	theirs := []consulPair{{KVPair: api.KVPair{Key: "leader"}, Session: "s"}, {KVPair: api.KVPair{Key: "leaderboard"}}}
+	var c Comparison
+	c.comparePairs(theirs, []api.KVPair{{Key: "leader"}}, nil)
+	if !slices.Equal(c.Differences, []string{"key leaderboard: only in Consul"}) || len(c.Busy) > 0 {
+		t.Errorf("got %+v", c)
+	}
+}
+
 func TestSkippedKeysAreNeitherDifferentNorExtra(t *testing.T) {
 	ours := []api.KVPair{{Key: "jobs/.lock"}, {Key: "new"}, {Key: "service/pg/members/a"}, {Key: "vault/core/lock"}, {Key: "vault/logical/secret"}}
 	var c Comparison
