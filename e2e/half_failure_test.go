@@ -26,9 +26,9 @@ const (
 	halfLimit = 2 * time.Minute
 	// halfPeriod is how often a condition is checked. Many clusters run at once.
 	halfPeriod = 500 * time.Millisecond
-	// writePause lets the streams of the last write close, so that the next one has to open new ones.
+	// writePause is the time between two writes that need a stream.
 	writePause = 7 * time.Second
-	// proxyPort is where the proxy of host c listens.
+	// proxyPort is where the proxy of each host listens.
 	proxyPort = 7000
 )
 
@@ -59,7 +59,12 @@ func halfFailures() []halfFailure {
 	above := func(size string) netlab.Firewall {
 		return drop(toC+" meta length > "+size, fromC+" meta length > "+size)
 	}
-	proxied := netlab.Firewall{DNAT: []string{fmt.Sprintf("%s tcp dport %d redirect to :%d", toC, gossipPort, proxyPort)}}
+	proxied := func(matches ...string) (f netlab.Firewall) {
+		for _, m := range matches {
+			f.DNAT = append(f.DNAT, fmt.Sprintf("%s tcp dport %d redirect to :%d", m, gossipPort, proxyPort))
+		}
+		return f
+	}
 	return []halfFailure{
 		{name: "UDP both ways", firewall: drop(toC+udp, fromC+udp), problem: api.ProblemUDPBlocked, finding: "UDP " + aboutC + " gets no answer"},
 		{name: "UDP inbound", firewall: drop(toC + udp), problem: api.ProblemUDPBlocked, finding: "UDP " + aboutC + " gets no answer"},
@@ -75,12 +80,13 @@ func halfFailures() []halfFailure {
 		},
 		{name: "TCP dropped", firewall: drop(toC+tcp, fromC+tcp), problem: api.ProblemTCPBlocked, finding: "TCP " + aboutC + " is dropped"},
 		{
-			name: "proxy that closes", firewall: proxied, proxy: func(net.Conn) {},
+			name: "proxy that closes", firewall: proxied(toC), proxy: func(net.Conn) {},
 			problem: api.ProblemTCPBlocked, finding: "TCP from a, b, d to c (C:7946) is accepted and then closed",
 		},
 		{
-			name: "proxy that waits", firewall: proxied, proxy: func(c net.Conn) { _, _ = io.Copy(io.Discard, c) },
-			problem: api.ProblemTCPBlocked, finding: "TCP from a, b, d to c (C:7946) is accepted and then gets no answer",
+			// Only a stream finds this proxy. If c could open streams, the others might keep those and never dial c.
+			name: "proxy that waits", firewall: proxied(toC, fromC), proxy: func(c net.Conn) { _, _ = io.Copy(io.Discard, c) },
+			problem: api.ProblemTCPBlocked, finding: "TCP " + aboutC + " is accepted and then gets no answer",
 		},
 		{
 			name: "NAT", firewall: netlab.Firewall{
@@ -185,7 +191,9 @@ func (f halfFailure) start(t *testing.T, old string) *brokenCluster {
 		})
 	})
 	if f.proxy != nil {
-		serveProxy(t, lab.Host(2), f.proxy)
+		for i := range plans {
+			serveProxy(t, lab.Host(i), f.proxy)
+		}
 	}
 	return c
 }
