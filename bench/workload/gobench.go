@@ -12,8 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
 )
 
-// benchmarks are those of hearsay's own packages that the manual quotes: package, pattern, and
-// how long to run.
+// benchmarks are those of hearsay's own packages: package, pattern, and how long to run.
 var benchmarks = map[string][3]string{
 	"query":          {"./apitest", "Query", "50000x"},
 	"facts-read":     {"./apitest", "FactsGet", "1s"},
@@ -32,7 +31,7 @@ var benchmarks = map[string][3]string{
 // Alone runs Go benchmarks of the checkout, for what no other system has to compare with.
 func Alone() harness.Workload {
 	return harness.Workload{
-		Name: "alone", About: "the Go benchmarks of hearsay that the manual quotes",
+		Name: "alone", About: "the Go benchmarks of hearsay's own packages",
 		Systems: []string{"hearsay"}, Cases: slices.Sorted(maps.Keys(benchmarks)), Runs: 3,
 		Measure: func(ctx context.Context, j harness.Job, f *harness.Figures) error {
 			b := benchmarks[j.Case]
