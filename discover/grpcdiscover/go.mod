@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20270103180854-9cf05ce449a4
+	github.com/hearsay-gossip/hearsay v0.0.0-20270104030205-11d956d82e4e
 	google.golang.org/grpc v1.63.2
 )
 
