@@ -3,6 +3,7 @@ package wire_test
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"net/netip"
 	"runtime"
 	"testing"
@@ -74,14 +75,12 @@ func TestHostileInputAllocatesInProportion(t *testing.T) {
 		}
 	}
 	for typ := wire.TypePing; typ.Known(); typ++ {
-		for path, body := range corpus(t, target(typ)) {
-			check(path, body, func() { _ = blank(typ).Decode(body) }) // the fuzz target checks whether it decodes
+		for name, body := range corpus(target(typ)) {
+			check(name, body, func() { _ = blank(typ).Decode(body) }) // the fuzz target checks whether it decodes
 		}
 	}
 	payloads := hostilePayloads()
-	for path, payload := range corpus(t, "FuzzPayload") {
-		payloads[path] = payload
-	}
+	maps.Copy(payloads, corpus("FuzzPayload"))
 	for name, payload := range payloads {
 		check(name, payload, func() {
 			_, _ = walk(payload, map[wire.Type]decoder{}, func(wire.Type, []byte, decoder) {})

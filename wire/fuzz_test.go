@@ -6,17 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// The seeds of each target are in testdata/fuzz, beside the crashers found.
-// TestFuzzSeeds keeps the seeds in step with the goldens.
+// The seeds of each target are derived from the goldens; see seeds. An input that crashes a decoder
+// belongs in testdata/fuzz.
 
 func FuzzPing(f *testing.F)      { fuzzBody(f, wire.TypePing) }
 func FuzzAck(f *testing.F)       { fuzzBody(f, wire.TypeAck) }
@@ -88,6 +86,7 @@ func target(typ wire.Type) string {
 // the same bytes again and be described in one line. For an invalid body, the error
 // must point to an offset within it.
 func fuzzBody(f *testing.F, typ wire.Type) {
+	addSeeds(f)
 	f.Fuzz(func(t *testing.T, body []byte) {
 		before := bytes.Clone(body)
 		m := blank(typ)
@@ -319,6 +318,7 @@ func walk(payload []byte, reused map[wire.Type]decoder, visit func(wire.Type, []
 // FuzzPayload checks that the decoded messages encode to the same payload again, up to
 // the first malformed message.
 func FuzzPayload(f *testing.F) {
+	addSeeds(f)
 	f.Fuzz(func(t *testing.T, payload []byte) {
 		var again []byte
 		left, err := walk(payload, map[wire.Type]decoder{}, func(typ wire.Type, body []byte, m decoder) {
@@ -341,6 +341,7 @@ func FuzzPayload(f *testing.F) {
 // FuzzFrameHeader: a length that is accepted is in range and is encoded the
 // same again.
 func FuzzFrameHeader(f *testing.F) {
+	addSeeds(f)
 	f.Fuzz(func(t *testing.T, header []byte) {
 		n, err := wire.FrameLength(header)
 		if err != nil {
@@ -367,12 +368,12 @@ func seeds() []seed {
 	payload := ""
 	for _, g := range goldens() {
 		name := target(g.message.Type())
-		all = append(all, seed{name, "golden-" + slug(g.name), string(g.body())})
+		all = append(all, seed{name, "golden-" + g.name, string(g.body())})
 		for i, f := range g.fields()[2:] {
 			if f.uvarint && !strings.HasSuffix(f.name, "2") {
 				fields := g.fields()[2:]
 				fields[i].bytes = unhex(repeat("ff", 9) + "01")
-				all = append(all, seed{name, "huge-" + slug(g.name+" "+f.name), string(join(fields))})
+				all = append(all, seed{name, "huge-" + g.name + " " + f.name, string(join(fields))})
 			}
 		}
 		payload += string(g.bytes())
@@ -404,79 +405,21 @@ func seeds() []seed {
 	)
 }
 
-// slug turns the name of a golden or a field into a file name that is valid in a module
-// zip.
-func slug(name string) string {
-	return strings.Join(strings.FieldsFunc(strings.ToLower(name), func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '.'
-	}), "-")
-}
-
-const corpusDir = "testdata/fuzz"
-
-// TestFuzzSeeds compares the seeds in the tree with the goldens; -update writes
-// them. Crashers, which have no prefix, are left alone.
-func TestFuzzSeeds(t *testing.T) {
-	want := map[string]string{}
+func addSeeds(f *testing.F) {
 	for _, s := range seeds() {
-		want[filepath.Join(corpusDir, s.target, s.name)] = "go test fuzz v1\n[]byte(" + strconv.Quote(s.bytes) + ")\n"
-	}
-	for _, prefix := range []string{"golden", "huge", "hostile"} {
-		stored, err := filepath.Glob(filepath.Join(corpusDir, "*", prefix+"-*"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, path := range stored {
-			if want[path] != "" {
-				continue
-			}
-			if !updating() {
-				t.Errorf("%s: no such seed any more: run go test ./wire -update", path)
-			} else if err := os.Remove(path); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	for path, text := range want {
-		if updating() {
-			writeFile(t, path, text)
-		}
-		if got, err := os.ReadFile(path); err != nil || string(got) != text {
-			t.Errorf("%s is not the golden: run go test ./wire -update (%v)", path, err)
+		if s.target == f.Name() {
+			f.Add([]byte(s.bytes))
 		}
 	}
 }
 
-func writeFile(t *testing.T, path, text string) {
-	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// corpus reads all stored inputs of a target, crashers included.
-func corpus(tb testing.TB, target string) map[string][]byte {
-	tb.Helper()
-	paths, err := filepath.Glob(filepath.Join(corpusDir, target, "*"))
-	if err != nil || len(paths) == 0 {
-		tb.Fatalf("%s: no corpus: %v", target, err)
-	}
+// corpus returns the seeds of a target by their names.
+func corpus(target string) map[string][]byte {
 	all := map[string][]byte{}
-	for _, path := range paths {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			tb.Fatal(err)
+	for _, s := range seeds() {
+		if s.target == target {
+			all[target+"/"+s.name] = []byte(s.bytes)
 		}
-		_, value, found := strings.Cut(string(text), "[]byte(")
-		quoted, closed := strings.CutSuffix(value, ")\n")
-		input, err := strconv.Unquote(quoted)
-		if !found || !closed || err != nil {
-			tb.Fatalf("%s: not a corpus file: %v", path, err)
-		}
-		all[path] = []byte(input)
 	}
 	return all
 }
@@ -496,17 +439,13 @@ func TestEveryFuzzTargetHasSeeds(t *testing.T) {
 		if !bytes.Contains(source, []byte("\nfunc "+name+"(f *testing.F)")) {
 			t.Errorf("no fuzz target %s", name)
 		}
-		if len(corpus(t, name)) < 3 {
+		if len(corpus(name)) < 3 {
 			t.Errorf("%s: fewer than 3 seeds", name)
 		}
 	}
-	stored, err := os.ReadDir(corpusDir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, dir := range stored {
-		if !slices.Contains(targets, dir.Name()) {
-			t.Errorf("%s: seeds without a target", dir.Name())
+	for _, s := range seeds() {
+		if !slices.Contains(targets, s.target) {
+			t.Errorf("%s: seeds without a target", s.target)
 		}
 	}
 }

@@ -15,9 +15,9 @@ import (
 )
 
 // Both rewrite what is generated from the goldens: the examples in
-// docs/internals/protocol.md and the seeds in testdata/fuzz.
+// docs/internals/protocol.md and the test vectors in testdata.
 var (
-	update  = flag.Bool("update", false, "rewrite docs/internals/protocol.md and testdata/fuzz from the goldens")
+	update  = flag.Bool("update", false, "rewrite docs/internals/protocol.md and the test vectors from the goldens")
 	rewrite = flag.Bool("rewrite", false, "the same as -update, under the name that make golden uses")
 )
 
