@@ -42,9 +42,8 @@ install: ## the documented commands that install the committed modules, outside 
 modules: ## the tests of the modules for users, with the root module of the checkout
 	for module in $$(tools/pin --list); do tools/checkout $$module test -vet=off ./... || exit; done
 
-pin: ## once, before you submit: make the modules for users require the present commit
-	tools/pin
-	git commit --quiet --message 'Pin the modules for users to the present code' -- $$(tools/pin --list | sed 's|$$|/go.*|')
+pin: ## make pin MODULE=compat/memberlist lets a module for users require the newest commit of main in this branch
+	tools/pin $$(git merge-base HEAD main) $(or $(MODULE),$(error name the MODULE that needs something new from the root module))
 
 api: ## programs and JSON of every release; needs their commits in the history
 	cd tools && $(GO) test -count=1 -v -timeout=38m ./api
