@@ -1,4 +1,5 @@
 # One-line forwards: each target is the command to type without make.
+# A step of .ci/run that has the name of a target does the same job, at the size that suits CI.
 # `make test` needs Go and make, nothing else.
 
 GO   ?= go
@@ -19,7 +20,7 @@ ifneq ($(MAKECMDGOALS)$(LARGE_TESTS),test)
 export GOFLAGS := $(shell tools/goflags)
 endif
 
-.PHONY: check seeds test race lint install modules pin api released compat vuln fuzz sim stores fleet spot swarm costs canary mutants model twice bench benchstat e2e golden docs cross test32 picture packages tag fmt
+.PHONY: check test race lint pin vuln fuzz stores fleet spot swarm canary mutants model bench benchstat e2e golden cross test32 picture packages tag fmt
 
 check: ## the rules of the tree; tests and the linter for the edited packages
 	tools/check
@@ -36,35 +37,14 @@ race: ## the packages with goroutines under the race detector; needs a C compile
 lint: ## the rules of .golangci.yml; the first run builds the linter
 	tools/lint $(if $(filter ./...,$(PKG)),,.)
 
-install: ## the documented commands that install the committed modules, outside the checkout
-	cd tools && $(GO) test -count=1 -v -timeout=14m ./install -skip MakeTag
-
-modules: ## the tests of the modules for users, with the root module of the checkout
-	for module in $$(tools/pin --list); do tools/checkout $$module test -vet=off ./... || exit; done
-
 pin: ## make pin MODULE=compat/memberlist lets a module for users require the newest commit of main in this branch
 	tools/pin $$(git merge-base HEAD main) $(or $(MODULE),$(error name the MODULE that needs something new from the root module))
-
-api: ## programs and JSON of every release; needs their commits in the history
-	cd tools && $(GO) test -count=1 -v -timeout=38m ./api
-
-released: ## the tests of the last release, unedited, on today's code; needs its commit in the history
-	cd tools && $(GO) test -count=1 -v ./released
-
-compat: ## compat/memberlist beside memberlist, and the tests of five programs on it; needs root, unshare and ip
-	cd tools && $(GO) test -count=1 -v -timeout=40m ./compat -long -skip 'AlertmanagersRoll|DskitRolls'
 
 vuln: ## known vulnerabilities in what users install and import; needs vuln.go.dev, and is no gate
 	for module in . $$(tools/pin --list); do tools/pinned $$module run golang.org/x/vuln/cmd/govulncheck@latest ./... || exit; done
 
 fuzz: ## each fuzz target for FUZZ executions, from its corpus
 	tools/fuzz $(FUZZ) $(PKG)
-
-sim: ## the whole simulation corpus
-	LARGE_TESTS=1 $(GO) test ./sim -count=1 -timeout=80m -run TestCorpus -args -corpus=full
-
-seeds: ## the simulated tests with other random seeds: those of TEST_SEED, or else of the commit
-	tools/seeds
 
 PLANS ?= 1500
 stores: ## KV stores without the rest of the protocol, for PLANS random seeds
@@ -82,9 +62,6 @@ spot: ## HOURS in the life of a fleet that loses half of its hosts in each
 swarm: ## random faults for five minutes, on seeds that follow from the commit
 	$(GO) run ./cmd/hearsay sim swarm --seed=$$(tools/seed) --for=5m --marks
 
-costs: ## traffic, memory and times of clusters, against the last release
-	tools/costs check
-
 canary: ## a handful of broken builds, each of which the swarm must catch
 	$(GO) run ./sim/mutants/run map-order never-refute heal-off malformed-panics suspicion-zero budget-off harmless-memory
 
@@ -93,9 +70,6 @@ mutants: ## every broken build until it is caught
 
 model: ## the model of claims, exhaustively, and its mutants; needs spin and a C compiler
 	model/check
-
-twice: ## the same schedules in different builds: equal trace hashes; needs a C compiler
-	tools/twice
 
 bench: ## benchmarks of our own packages; compare two runs with benchstat
 	GOGC=100 $(GO) test -run '^$$' -bench . -benchmem $(PKG)
@@ -108,9 +82,6 @@ e2e: ## real processes in network namespaces; needs root, ip and nft
 
 golden: ## rewrite the golden files; commit only what you can explain
 	tools/golden $(PKG)
-
-docs: ## examples in the documentation, and the rules of the tree
-	$(GO) test -run '^Example|^TestTree' $(PKG)
 
 cross: ## build and vet for every system and architecture we support
 	tools/cross $(PKG)

@@ -14,7 +14,7 @@ import (
 
 // corpus is how much of the corpus runs: a little under go test, all of it under
 //
-//	make sim
+//	.ci/run sim
 var corpus = flag.String("corpus", "short", "short or full: how many random seeds the corpus runs")
 
 // seeds returns the random seeds of a corpus test. Only large runs have all of the short corpus.

@@ -58,7 +58,7 @@ func needSites(t *testing.T) {
 	t.Helper()
 	for _, program := range []string{"dpkg", "systemctl", "unshare", "nsenter", "setpriv", "useradd", "curl", "dig", "prometheus"} {
 		if _, err := exec.LookPath(program); err != nil {
-			skip(t, "needs "+program+"; .ci/run packages installs it")
+			skip(t, "needs "+program+"; .ci/run runbooks installs it")
 		}
 	}
 	if err := netlab.Supported(); err != nil {
