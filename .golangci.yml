@@ -95,12 +95,12 @@ linters:
             github.com/hearsay-gossip/hearsay/wire]
         core-importers: # the machine has two drivers; view shows it, the door names its errors, one example drives a part of it, a benchmark its stand-ins, and one test loses its packets
           list-mode: lax
-          files: ["$all", "!${base-path}/*.go", "!${base-path}/apitest/**", "!**/internal/node/{driver,drops,membership,misplaced,outgoing,seeding}/**", "!**/internal/door/loading.go", "!**/internal/datadir/**", "!**/core/**", "!**/sim/**", "!**/view/**", "!**/examples/maelstrom/**", "!**/e2e/fleet/**", "!**/rotation/sim_test.go"]
+          files: ["$all", "!${base-path}/*.go", "!${base-path}/test/api/**", "!**/internal/node/{driver,drops,membership,misplaced,outgoing,seeding}/**", "!**/internal/door/loading.go", "!**/internal/datadir/**", "!**/core/**", "!**/sim/**", "!**/view/**", "!**/examples/maelstrom/**", "!**/test/e2e/fleet/**", "!**/rotation/sim_test.go"]
           deny:
             - {pkg: github.com/hearsay-gossip/hearsay/core, desc: only the node and sim drive the machine}
         node-wing: # see internal/node; agent/recent queues messages as the node does, and the doctor resolves seeds as it does
           list-mode: lax
-          files: ["$all", "!${base-path}/*.go", "!${base-path}/apitest/**", "!**/internal/{door,node}/**", "!**/agent/recent/recent.go", "!${base-path}/agent/doctor.go"]
+          files: ["$all", "!${base-path}/*.go", "!${base-path}/test/api/**", "!**/internal/{door,node}/**", "!**/agent/recent/recent.go", "!${base-path}/agent/doctor.go"]
           deny:
             - {pkg: github.com/hearsay-gossip/hearsay/internal/node, desc: see the node through the root API}
         below-root:
@@ -112,7 +112,7 @@ linters:
         data-directory: # rotation only asks which members a node has saved
           list-mode: lax
           files: ["$all", "!${base-path}/*.go", "!${base-path}/agent/**", "!**/internal/{datadir,door}/**", "!${base-path}/rotation/former.go",
-            "!${base-path}/apitest/inside*_test.go"] # these tests may open a directory as the agent does
+            "!${base-path}/test/api/inside*_test.go"] # these tests may open a directory as the agent does
           deny:
             - {pkg: github.com/hearsay-gossip/hearsay/internal/datadir, desc: only the node and the agent keep a data directory}
         agent-wing: # see internal/agent

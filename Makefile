@@ -69,7 +69,7 @@ mutants: ## every broken build until it is caught
 	$(GO) run ./sim/mutants/run
 
 model: ## the model of claims, exhaustively, and its mutants; needs spin and a C compiler
-	model/check
+	test/model/check
 
 bench: ## benchmarks of our own packages; compare two runs with benchstat
 	GOGC=100 $(GO) test -run '^$$' -bench . -benchmem $(PKG)
@@ -78,7 +78,7 @@ benchstat: ## make benchstat OLD=file NEW=file
 	$(TOOL) benchstat $(OLD) $(NEW)
 
 e2e: ## real processes in network namespaces; needs root, ip and nft
-	GOGC= $(GO) test -tags e2e -count=1 -v ./e2e ./internal/lab/netlab/...
+	GOGC= $(GO) test -tags e2e -count=1 -v ./test/e2e ./internal/lab/netlab/...
 
 golden: ## rewrite the golden files; commit only what you can explain
 	tools/golden $(PKG)
@@ -92,7 +92,7 @@ test32: ## the core where int has 32 bits; ".ci/run test32" uses an emulator if 
 	GOGC=100 LARGE_TESTS=1 GOARCH=$(ARCH32) $(GO) test -timeout=80m ./member/... ./wire/... ./core/...
 
 picture: ## the pictures in the documentation; needs chromium and npm
-	cd e2e/browser && npm ci --no-audit --no-fund && $(GO) test -count=1 -run 'TestDemo|TestExplorer' . -args -pictures=../../docs
+	cd test/e2e/browser && npm ci --no-audit --no-fund && $(GO) test -count=1 -run 'TestDemo|TestExplorer' . -args -pictures=../../../docs
 
 tag: ## make tag VERSION=v1.2.3 tags all modules, and pushes nothing
 	tools/tag $(VERSION)

@@ -19,7 +19,7 @@ func (inside) Start(ctx context.Context, cfg Config, dir *datadir.Dir) (*Node, e
 	return start(ctx, cfg, dir)
 }
 
-// Driver returns the *driver.Driver of a node. It is only for the tests in apitest.
+// Driver returns the *driver.Driver of a node. It is only for the tests in test/api.
 func (inside) Driver(n *Node) any { return n.opaque }
 
 func (inside) SavedPeers(n *Node) []datadir.Peer {

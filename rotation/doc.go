@@ -33,6 +33,6 @@
 // account also proves which keys its writer has. While a node is expelled, members follow only
 // accounts that prove a key which that node lacks.
 //
-// The reasons are in docs/internals/design/security.md. The models in the folder "model" check all orders
+// The reasons are in docs/internals/design/security.md. The models in test/model check all orders
 // of steps, partitions and restarts.
 package rotation

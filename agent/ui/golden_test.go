@@ -15,7 +15,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the runs that the explorer has to repeat")
 
-// golden is a run of package epidemic with its theoretical values. A test in e2e/browser checks
+// golden is a run of package epidemic with its theoretical values. A test in test/e2e/browser checks
 // that the explorer computes the same.
 type golden struct {
 	Settings settings `json:"settings"`

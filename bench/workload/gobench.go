@@ -14,10 +14,10 @@ import (
 
 // benchmarks are those of hearsay's own packages: package, pattern, and how long to run.
 var benchmarks = map[string][3]string{
-	"query":          {"./apitest", "Query", "50000x"},
-	"facts-read":     {"./apitest", "FactsGet", "1s"},
-	"facts-join":     {"./apitest", "FactsJoin", "1s"},
-	"facts-burst":    {"./apitest", "FactsBurst", "1s"},
+	"query":          {"./test/api", "Query", "50000x"},
+	"facts-read":     {"./test/api", "FactsGet", "1s"},
+	"facts-join":     {"./test/api", "FactsJoin", "1s"},
+	"facts-burst":    {"./test/api", "FactsBurst", "1s"},
 	"facts-import":   {"./agent/httpapi", "Import", "3x"},
 	"acl-reads":      {"./agent/httpapi", "ReadsWithRules", "1s"},
 	"facts-memory":   {"./core/facts", "Memory", "1x"},
@@ -42,14 +42,14 @@ func Alone() harness.Workload {
 
 // Datacenters measures three datacenters beside two of Consul.
 func Datacenters() harness.Workload {
-	return inLab("datacenters", "./e2e/datacenters", "", harness.Workload{
+	return inLab("datacenters", "./test/e2e/datacenters", "", harness.Workload{
 		Name: "datacenters", About: "agents: failover and reads across datacenters, beside Consul", Cases: []string{"Gateways", "HAProxy"},
 	})
 }
 
 // SlowLink measures a transfer of facts beside one by HTTP.
 func SlowLink() harness.Workload {
-	return inLab("e2e", "./e2e", "SlowLink/", harness.Workload{
+	return inLab("e2e", "./test/e2e", "SlowLink/", harness.Workload{
 		Name: "slow-link", About: "agents: facts over a slow link, beside a download by HTTP", Cases: []string{"20MB", "100MB"},
 	})
 }

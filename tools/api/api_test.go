@@ -38,9 +38,10 @@ var corrections = map[string]string{
 const sameType = "the old name is an alias of the new one"
 
 // promised reports whether users may rely on a package. What is below core and wire
-// may change at any time, but for the types that other packages show.
+// may change at any time, but for the types that other packages show. The packages below test
+// export nothing, and were apitest and e2e up to release 0.8.
 func promised(path string) bool {
-	for _, part := range []string{"/internal", "/examples", "/cmd", "/core", "/wire"} {
+	for _, part := range []string{"/internal", "/examples", "/cmd", "/core", "/wire", "/test", "/apitest", "/e2e"} {
 		if rest, ok := strings.CutPrefix(path, module+part); ok && (rest == "" || rest[0] == '/') {
 			return false
 		}

@@ -17,12 +17,12 @@ import (
 // checkoutOnly lists the modules that serve this repository alone, with the reason.
 // Users install all others.
 var checkoutOnly = map[string]string{
-	"bench":          "measures the code of the checkout, beside other libraries",
-	"bench/programs": "the same, with what programs do on memberlist",
-	"deploy":         "makes packages",
-	"e2e/browser":    "tests in a browser",
-	"e2e/clients":    "tests with programs that were written for Consul",
-	"tools":          "linters, and tests of the repository",
+	"bench":            "measures the code of the checkout, beside other libraries",
+	"bench/programs":   "the same, with what programs do on memberlist",
+	"deploy":           "makes packages",
+	"test/e2e/browser": "tests in a browser",
+	"test/e2e/clients": "tests with programs that were written for Consul",
+	"tools":            "linters, and tests of the repository",
 }
 
 // nested is a module of this repository.

@@ -34,15 +34,15 @@ type suite struct {
 
 func TestTheTestsOfAReleasePass(t *testing.T) {
 	name, source := unpack(t)
-	today := graft(t, source)
+	today, folders := graft(t, source), layoutOf(source)
 	suites := []suite{
-		{name: "apitest", dir: today, command: []string{"go", "test", "./apitest"}},
+		{name: "apitest", dir: today, command: []string{"go", "test", "./" + folders.api}},
 		{name: "behaviour", dir: today, command: []string{"tools/checkout", "compat/memberlist", "test", "./internal/behaviour"}},
 		{name: "scripts", dir: source, command: []string{"go", "test", "./cmd/hearsay", "-run=^TestScripts$"}},
 	}
 	if *withE2E { // its rolling upgrade unpacks a release
 		history := strings.TrimSpace(run(t, checkout, "git", "rev-parse", "--absolute-git-dir"))
-		suites = append(suites, suite{name: "e2e", dir: today, command: []string{"go", "test", "./e2e", "-tags=e2e"}, env: []string{"GIT_DIR=" + history}})
+		suites = append(suites, suite{name: "e2e", dir: today, command: []string{"go", "test", "./" + folders.e2e, "-tags=e2e"}, env: []string{"GIT_DIR=" + history}})
 	}
 	redirectScripts(t, source, today)
 	corrected := readTable(t, "corrections.txt", name)

@@ -28,8 +28,20 @@ func unpack(t *testing.T) (name, source string) {
 	return name, source
 }
 
-// grafted are the tests that are built with today's packages, and their equipment.
-var grafted = []string{"apitest", "compat/memberlist/internal/behaviour", "e2e", "internal/lab"}
+// layout has the folders of a release's tests.
+type layout struct{ api, e2e string }
+
+func layoutOf(source string) layout {
+	if _, err := os.Stat(filepath.Join(source, "apitest")); err == nil {
+		return layout{api: "apitest", e2e: "e2e"} // up to release 0.8
+	}
+	return layout{api: "test/api", e2e: "test/e2e"}
+}
+
+// grafted returns the tests that are built with today's packages, and their equipment.
+func (l layout) grafted() []string {
+	return []string{l.api, l.e2e, "compat/memberlist/internal/behaviour", "internal/lab"}
+}
 
 // graft returns a copy of the checkout that has the tests of a release in the place of its own.
 func graft(t *testing.T, source string) string {
@@ -37,11 +49,12 @@ func graft(t *testing.T, source string) string {
 	tree := t.TempDir()
 	const copyTo = `git ls-files -z --cached --others --exclude-standard | tar -c --null -T - --ignore-failed-read | tar -x -C "$0"`
 	run(t, checkout, "bash", "-o", "pipefail", "-c", copyTo, tree)
-	for _, dir := range grafted {
+	folders := layoutOf(source)
+	for _, dir := range folders.grafted() {
 		must(t, os.RemoveAll(filepath.Join(tree, dir)))
 		must(t, os.CopyFS(filepath.Join(tree, dir), os.DirFS(filepath.Join(source, dir))))
 	}
-	inside, err := filepath.Glob(filepath.Join(tree, "apitest/inside*_test.go")) // what they use is promised to nobody
+	inside, err := filepath.Glob(filepath.Join(tree, folders.api, "inside*_test.go")) // what they use is promised to nobody
 	must(t, err)
 	for _, file := range inside {
 		must(t, os.Remove(file))

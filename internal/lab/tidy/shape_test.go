@@ -80,7 +80,7 @@ func launchers(files []File) []Problem {
 		if !starts || path.Ext(f.Path) != ".go" || f.fixture() || !importsExec.Match(f.Data) {
 			continue
 		}
-		if strings.HasPrefix(f.Path, "e2e/") || agentArgument.Match(f.Data) {
+		if strings.HasPrefix(f.Path, "test/e2e/") || agentArgument.Match(f.Data) {
 			problems = append(problems, Problem{"launcher", f.Path, 1 + bytes.Count(before, []byte("\n")), "starts a process: use internal/lab/launch"})
 		}
 	}

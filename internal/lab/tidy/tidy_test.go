@@ -108,9 +108,9 @@ func TestPlantedBreachesAreReported(t *testing.T) {
 		{"launcher", []File{
 			{"a_test.go", []byte(doc + "import \"os/exec\"\n\nvar _ = exec.Command(program, \"agent\").Start()\n")},
 			{"b_test.go", []byte(doc + "import \"os/exec\"\n\nvar _ = exec.Command(\"etcd\").Start()\n")},
-			{"e2e/c_test.go", []byte(doc + "import \"os/exec\"\n\nvar _ = exec.Command(program, args...).Start()\n")},
-			{"e2e/d_test.go", []byte(doc + "import \"os/exec\"\n\nvar _, _ = launch.Start(exec.Command(program, \"agent\"))\n")},
-		}, []string{"a_test.go:5", "e2e/c_test.go:5"}},
+			{"test/e2e/c_test.go", []byte(doc + "import \"os/exec\"\n\nvar _ = exec.Command(program, args...).Start()\n")},
+			{"test/e2e/d_test.go", []byte(doc + "import \"os/exec\"\n\nvar _, _ = launch.Start(exec.Command(program, \"agent\"))\n")},
+		}, []string{"a_test.go:5", "test/e2e/c_test.go:5"}},
 		{"sleep", []File{
 			{"a_test.go", []byte(doc + "import \"time\"\n\nfunc f() {\n\ttime.Sleep(1)\n}\n")},
 			{"b_test.go", []byte(doc + "import (\n\t\"testing/synctest\"\n\t\"time\"\n)\n\nfunc f() { time.Sleep(1) }\n")},

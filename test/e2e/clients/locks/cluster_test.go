@@ -1,0 +1,162 @@
+//go:build e2e && linux
+
+// Package locks tests sessions and locks while agents and members of etcd fail. Each agent and each member is a
+// process in a network namespace of its own. Run the tests with .ci/run locks-faults.
+package locks
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
+	"github.com/hearsay-gossip/hearsay/internal/lab/netlab"
+)
+
+var program = flag.String("program", "", "the `file` of hearsay to test (default: build this checkout)")
+
+const (
+	// size is the number of agents, and also the number of etcd's members.
+	size = 3
+	// patience limits every wait. It only ends a test that hangs.
+	patience = 3 * time.Minute
+	agentURL = "http://127.0.0.1:8500/v1/"
+)
+
+// cluster consists of agents that store the keys below one prefix in etcd.
+type cluster struct {
+	t               *testing.T
+	lab             *netlab.Lab
+	agents, members []*server
+}
+
+// server is a host that runs an agent or a member of etcd.
+type server struct {
+	*netlab.Host
+	number  int // in the lab
+	command []string
+	process *launch.Process
+}
+
+// startCluster returns when every agent can write to etcd. Each agent prefers a different member.
+func startCluster(t *testing.T, prefix string) *cluster {
+	netlab.Require(t)
+	dir, hearsay := t.TempDir(), *program
+	if hearsay == "" {
+		hearsay = filepath.Join(dir, "hearsay")
+		must(t, launch.Build(t.Context(), "../../../..", hearsay))
+	}
+	lab, err := netlab.New(t, 2*size)
+	must(t, err)
+	c := &cluster{t: t, lab: lab}
+	var peers, urls []string
+	for i := range size {
+		peers = append(peers, fmt.Sprintf("m%d=%s", i, urlOf(i, 2380)))
+		urls = append(urls, urlOf(i, 2379))
+	}
+	for i := range size {
+		name := fmt.Sprint("m", i)
+		c.members = append(c.members, c.add(i, "etcd", "--name", name, "--data-dir", filepath.Join(dir, name),
+			"--initial-cluster", strings.Join(peers, ","), "--listen-peer-urls", urlOf(i, 2380), "--initial-advertise-peer-urls", urlOf(i, 2380),
+			"--listen-client-urls", urls[i], "--advertise-client-urls", urls[i]))
+	}
+	for i := range size {
+		name := fmt.Sprint("a", i)
+		c.agents = append(c.agents, c.add(size+i, hearsay, "agent", "--insecure", "--name", name, "--data", filepath.Join(dir, name),
+			"--bind", fmt.Sprint(netlab.Addr(size+i), ":7946"), "--join", fmt.Sprint(netlab.Addr(size), ":7946"),
+			"--etcd", strings.Join(slices.Concat(urls[i:], urls[:i]), ","), "--etcd-prefixes", prefix))
+	}
+	for _, a := range c.agents {
+		await(t, "the first write", func() error { return a.call(t.Context(), "DELETE", agentURL+"kv/"+prefix+"none", "", new(bool)) })
+	}
+	return c
+}
+
+func urlOf(host, port int) string { return fmt.Sprintf("http://%s:%d", netlab.Addr(host), port) }
+
+func (c *cluster) add(number int, command ...string) *server {
+	s := &server{Host: c.lab.Host(number), number: number, command: command}
+	c.start(s)
+	return s
+}
+
+func (c *cluster) start(s *server) {
+	cmd := s.Command(c.t.Context(), s.command[0], s.command[1:]...)
+	cmd.Env = launch.Environ()
+	s.process = launch.ForTest(c.t, cmd)
+}
+
+// leader returns the member that leads etcd.
+func (c *cluster) leader() (leader *server) {
+	await(c.t, "a leader of etcd", func() error {
+		for _, m := range c.members {
+			var status struct {
+				Leader string
+				Header struct {
+					Member string `json:"member_id"`
+				}
+			}
+			err := m.call(c.t.Context(), "POST", urlOf(m.number, 2379)+"/v3/maintenance/status", "{}", &status)
+			if err == nil && status.Leader == status.Header.Member {
+				leader = m
+				return nil
+			}
+		}
+		return errors.New("no member leads")
+	})
+	return leader
+}
+
+// statusError is a response with a status other than 200.
+type statusError struct {
+	code int
+	body string
+}
+
+func (e *statusError) Error() string { return fmt.Sprintf("status %d: %s", e.code, e.body) }
+
+// call sends a request from the server's host, and decodes the response.
+func (s *server) call(ctx context.Context, method, url, body string, into any) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	response, err := s.HTTPClient().Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err != nil {
+		return err
+	}
+	if response.StatusCode != http.StatusOK {
+		return &statusError{response.StatusCode, string(text)}
+	}
+	return json.Unmarshal(text, into)
+}
+
+func await(t *testing.T, what string, check func() error) {
+	t.Helper()
+	if err := launch.Await(t.Context(), patience, 250*time.Millisecond, check); err != nil {
+		t.Fatalf("waiting for %s: %v", what, err)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
