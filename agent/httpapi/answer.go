@@ -8,10 +8,10 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/encoded"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/filter"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
-	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
-	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
 	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 	"github.com/hearsay-gossip/hearsay/rotation"

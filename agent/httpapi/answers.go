@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/encoded"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/gzipped"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/turnstile"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
-	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
-	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
 	"github.com/hearsay-gossip/hearsay/internal/agent/memory"
-	"github.com/hearsay-gossip/hearsay/internal/agent/turnstile"
 )
 
 // An answer depends on three things: the query, the data, and what the token was allowed to see while the answer was

@@ -16,10 +16,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/encoded"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/shapes"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/turnstile"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
-	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
-	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
-	"github.com/hearsay-gossip/hearsay/internal/agent/turnstile"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/encoded"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/gzipped"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/turnstile"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
-	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
-	"github.com/hearsay-gossip/hearsay/internal/agent/turnstile"
 )
 
 // compressChunk is how much of a finished body is compressed at once.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/encoded"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/gzipped"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
-	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/shapes"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
 	"github.com/hearsay-gossip/hearsay/internal/agent/ignored"
-	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 )
 

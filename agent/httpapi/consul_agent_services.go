@@ -11,10 +11,10 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/definition"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/shapes"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
-	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/internal/hinge"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/filter"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
 )
 
 // offering returns an agent with a catalogue in which its node offers web, twice, and db.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/shapes"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 )
 
 // consulCluster serves what Consul's servers say about their cluster. Here all members are servers.

@@ -2,10 +2,10 @@ package httpapi
 
 import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/shapes"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
-	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 )
 
 // Groups of parameters.

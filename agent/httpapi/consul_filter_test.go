@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/filter"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
 )
 
 func TestFiltersThatMakeNoSenseAreRefused(t *testing.T) {

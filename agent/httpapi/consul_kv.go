@@ -17,10 +17,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/encoded"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/deferred"
-	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/view"

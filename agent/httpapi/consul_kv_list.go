@@ -5,8 +5,8 @@ import (
 	"iter"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
-	"github.com/hearsay-gossip/hearsay/internal/agent/jsonappend"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/encoded"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/jsonappend"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 )

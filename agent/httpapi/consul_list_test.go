@@ -6,9 +6,9 @@ import (
 	"testing"
 	"weak"
 
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/encoded"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/shapes"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
-	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 )
 
 // evenAndOdd returns checks whose names say which of the two their position is.

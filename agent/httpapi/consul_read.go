@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
-	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
-	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
-	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/encoded"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/filter"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/gzipped"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/shapes"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/member"
 )

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
-	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/encoded"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/shapes"
 )
 
 func TestAListInPartsHasTheTextOfTheWhole(t *testing.T) {

@@ -39,13 +39,16 @@
 // share one answer: answers.go says which, cached.go how it is sent, and compress.go in which form. Each endpoint
 // names the data that it depends on (source.go), and vouch.go decides whether the agent's copy is good enough.
 //
-// What needs no server is in packages below internal/agent:
+// What needs no server is in the packages below this one, in the folder internal:
 //
 //	filter         evaluates ?filter= and regular expressions
 //	shapes         converts the catalog's types to Consul's
 //	encoded        encodes and compresses a body in parts
+//	gzipped        joins parts that were compressed separately
+//	jsonappend     appends JSON values without reflection
 //	turnstile      lets large responses take turns
 //	pace           sets the deadlines of slow clients
-//	writequeue     lets writes wait for a backlog to drain; see backpressure.go
 //	checkoutput    shortens and repairs the output of a check in a request
+//
+// Writes wait for a backlog to drain in internal/agent/writequeue; see backpressure.go.
 package httpapi

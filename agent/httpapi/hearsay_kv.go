@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/pace"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/ignored"
 	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
-	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"

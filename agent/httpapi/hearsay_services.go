@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/encoded"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/gzipped"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/shapes"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
-	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
-	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
-	"github.com/hearsay-gossip/hearsay/internal/agent/shapes"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/pace"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/pace"
 )
 
 // A large send buffer would hide how long a client has stopped reading.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/pace"
 )
 
 // A large send buffer would hide how long a client has stopped reading.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/filter"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/filter"
 	"github.com/hearsay-gossip/hearsay/internal/glob"
 	"github.com/hearsay-gossip/hearsay/member"
 )

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/checkoutput"
 	"github.com/hearsay-gossip/hearsay/agent/ui"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/checkoutput"
 )
 
 // protect checks each request before it reaches an endpoint. The cheapest checks come first.

@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/definition"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/pace"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/ignored"
-	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 

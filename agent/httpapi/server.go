@@ -16,6 +16,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/pace"
 	"github.com/hearsay-gossip/hearsay/agent/logtail"
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -23,7 +24,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
 	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
-	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 	"github.com/hearsay-gossip/hearsay/internal/agent/writequeue"

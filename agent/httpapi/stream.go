@@ -14,9 +14,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/pace"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/turnstile"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
-	"github.com/hearsay-gossip/hearsay/internal/agent/turnstile"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 

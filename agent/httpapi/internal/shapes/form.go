@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/encoded"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/jsonappend"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/encoded"
-	"github.com/hearsay-gossip/hearsay/internal/agent/jsonappend"
 )
 
 // Form is the way in which a list shows an item of type T.

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"hash/crc32"
 
-	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/gzipped"
 )
 
 // Appender is a body or a part that encodes itself, without reflection.

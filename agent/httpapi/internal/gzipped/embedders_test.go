@@ -10,10 +10,10 @@ import (
 
 func TestEmbeddersDoNotLinkTheCompressor(t *testing.T) {
 	testsize.Slow(t)
-	const control = "github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
+	const control = "github.com/hearsay-gossip/hearsay/agent/httpapi/internal/gzipped"
 	list := exec.CommandContext(t.Context(), "go", "list", "-f", "{{.ImportPath}} {{.Deps}}", control,
 		".", "./agent/catalog", "./client/...", "./discover", "./ring", "./rotation", "./seal", "./sim", "./snapshot", "./transport", "./typed", "./view")
-	list.Dir, list.Stderr = "../../..", t.Output()
+	list.Dir, list.Stderr = "../../../..", t.Output()
 	out, err := list.Output()
 	if err != nil {
 		t.Fatal(err)

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/hearsay-gossip/hearsay/internal/agent/gzipped"
-	"github.com/hearsay-gossip/hearsay/internal/agent/pace"
-	"github.com/hearsay-gossip/hearsay/internal/agent/turnstile"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/gzipped"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/pace"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/turnstile"
 )
 
 // PartBytes is about the size of the parts in which a long list is converted, encoded and kept. All checks of a large

@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/jsonappend"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/jsonappend"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
 
