@@ -76,6 +76,11 @@ var written = map[string]struct {
 		checkKeys(t, a, "d4db8a49", "4fe29a29")
 		checkStoredQuery(t, clientOf(t, a))
 	}},
+	"5bda5fb": {"262a81ef", func(t *testing.T, a *Agent) {
+		checkServices(t, a)
+		checkKeys(t, a, "3989fd3c", "9b21caa5")
+		checkStoredQuery(t, clientOf(t, a))
+	}},
 }
 
 func TestOnlyItsOwnerGetsTheDataOfARelease(t *testing.T) {
