@@ -54,6 +54,7 @@ func interpreter(batch string) (string, error) {
 }
 
 // batchLine returns the line that calls a batch file. Other special characters than quotes are left to cmd.exe.
+// It expands %NAME%, and in an argument without a space it also interprets & | < > ^ and splits at = , and ;.
 func batchLine(path string, args []string) string {
 	words := []string{`"` + filepath.FromSlash(path) + `"`}
 	for _, word := range args {

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// hierarchy is a version of cgroups; see cgroups(7). A host may have both.
+// hierarchy is a version of cgroups; see cgroups(7). A host may have both. The limit is read without a library,
+// because every program that imports hearsay would inherit the dependency.
 type hierarchy struct {
 	filesystem string
 	controller string // version 2 names none

@@ -2,6 +2,9 @@
 //
 // The soft limit of the Go runtime is the one figure that counts. It comes from GOMEMLIMIT, from a program that embeds
 // the agent, or from [FollowCgroup]. The garbage collector obeys it, and caches ask [CacheSize].
+//
+// No limit bounds the stored data. A restore holds the backup beside the store, and a start after a crash reads the log
+// of changes beside the snapshot, so each can need twice the size of the store.
 package memory
 
 import (

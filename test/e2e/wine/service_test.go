@@ -20,7 +20,7 @@ func TestTheServiceOfTheManualStartsReloadsAndLeaves(t *testing.T) {
 	const settings = "name = 'service'\nbind = '127.0.0.1:7946'\n"
 	write(t, home+"/hearsay.toml", settings)
 	run(t, linux, "init", "--dir", home)
-	for _, line := range documented(t, "docs/windows.md", "Create the service") {
+	for _, line := range documented(t, "docs/install.md", "Windows, macOS and FreeBSD") {
 		if !strings.Contains(line, "failureflag") { // Wine lacks it
 			typed(t, line)
 		}
