@@ -86,13 +86,13 @@ func (o *operator) playDaemonSet() {
 		}
 	}
 
-	o.run(o.guide("Updates"))
+	o.run(o.updateCommand())
 	o.wantWhole(members, "dark")
 	o.awaitInstances(2)
 
 	pod := o.choosePod()
 	o.restoreAndUndo(pod, members)
-	o.run(pod + o.guide("A bug report") + "\ntar -tzf debug.tar.gz | grep members.json")
+	o.run(pod + o.section("kubernetes.md", "Kubernetes", 2)[1] + "\ntar -tzf debug.tar.gz | grep members.json")
 
 	old := o.keysInFile()
 	o.run(pod + o.guide("Replace the key"))
@@ -180,12 +180,12 @@ func (o *operator) playStatefulSet() {
 	o.wantEmpty(3)
 	members := o.awaitCluster(3)
 	o.put("dark")
-	o.run(o.guide("Scaling"))
+	o.run(o.scaleCommand())
 	five := o.awaitCluster(5)
 	o.run(deletePods + "hearsay-0 hearsay-2 hearsay-4")
 	o.wantWhole(five, "dark")
 	o.removed = []string{"hearsay-3", "hearsay-4"}
-	o.run(o.guide("Scaling") + " --set replicas=3")
+	o.run(o.scaleCommand() + " --set replicas=3")
 	o.wantWhole(members, "dark")
 
 	// The successors of all pods also get a new token.
@@ -219,7 +219,7 @@ func (o *operator) playReinstall() {
 	}
 	o.run("helm uninstall second")
 
-	uninstall := o.guide("Uninstall, and install again")
+	uninstall := o.guide("Uninstall, rename and several releases")
 	o.run(uninstall + "\nmv secret first")
 	o.install(o.apart())
 	o.wantEmpty(2)
@@ -257,7 +257,7 @@ func (o *operator) playUpgrade(tree, kind string) {
 	members := o.awaitCluster(2)
 	o.put("old")
 	o.checkOut("../..")
-	upgrade := o.guide("Updates") + " --set fullnameOverride=discovery"
+	upgrade := o.updateCommand() + " --set fullnameOverride=discovery"
 	_, err := o.try(upgrade + ",settings.require-token=false")
 	wantRefusal(o.t, err, "access control for reads")
 	o.run(upgrade)

@@ -128,7 +128,7 @@ func parentChart(t *testing.T, dependencies string) string {
 func (s *apiServer) testDependency(t *testing.T) {
 	parent := parentChart(t, `[{name: hearsay, version: "*", condition: hearsay.enabled}]`)
 	must(t, s.helm(t, "install", "shop", parent, "--set=hearsay.enabled=false"))
-	values := s.write(t, "values.yaml", excerpt(t, "reference/deployment.md", "(?s)```yaml\n(hearsay:.*?)```"))
+	values := s.write(t, "values.yaml", excerpt(t, "kubernetes.md", "(?s)```yaml\n(hearsay:.*?)```"))
 	notes, err := s.helmOutput(t, "upgrade", "shop", parent, "--values", values, "--render-subchart-notes",
 		"--set=global.region=eu,hearsay.enabled=true,hearsay.acl=log,hearsay.acls=enforce")
 	must(t, err)

@@ -128,6 +128,18 @@ func (o *operator) guide(title string) string {
 	return o.section("kubernetes.md", title, 1)[0]
 }
 
+// updateCommand returns the guide's command that replaces the image.
+func (o *operator) updateCommand() string {
+	o.t.Helper()
+	return o.section("kubernetes.md", "Updates and scaling", 2)[0]
+}
+
+// scaleCommand returns the guide's command that sets the number of replicas.
+func (o *operator) scaleCommand() string {
+	o.t.Helper()
+	return o.section("kubernetes.md", "Updates and scaling", 2)[1]
+}
+
 // install follows the manual, with more flags for Helm.
 func (o *operator) install(flags string) {
 	o.t.Helper()
@@ -137,7 +149,7 @@ func (o *operator) install(flags string) {
 // choosePod returns a line that sets $pod as the guide does.
 func (o *operator) choosePod() string {
 	o.t.Helper()
-	return o.run("{\n"+o.guide("Kubernetes")+"\n} >&2; echo pod=$pod") + "\n"
+	return o.run("{\n"+o.section("kubernetes.md", "Kubernetes", 2)[0]+"\n} >&2; echo pod=$pod") + "\n"
 }
 
 func (o *operator) await(check func() error) {

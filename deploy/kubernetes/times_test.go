@@ -22,7 +22,8 @@ import (
 
 const labNodes = 3
 
-// BenchmarkTimes measures the figures of "Times" in the guide, with the last release and with this checkout.
+// BenchmarkTimes measures the figures of "Kubernetes" in docs/reference/benchmarks.md, with the last release
+// and with this checkout.
 func BenchmarkTimes(b *testing.B) {
 	last := releaseTrees(b)[1]
 	b.Run("release", func(b *testing.B) { measure(b, last, filepath.Base(last)) })

@@ -126,7 +126,7 @@ func (r release) etcdSettings() map[string]string {
 }
 
 func (s *apiServer) testEtcd(t *testing.T) {
-	values := excerpt(t, "reference/deployment.md", "(?s)```yaml\n(etcd:.*?)```")
+	values := excerpt(t, "kubernetes.md", "(?s)```yaml\n(etcd:.*?)```")
 	want := map[string]string{
 		"HEARSAY_ETCD":               "https://etcd-0.etcd:2379,https://etcd-1.etcd:2379,https://etcd-2.etcd:2379",
 		"HEARSAY_ETCD_PREFIXES":      "locks/,service/",

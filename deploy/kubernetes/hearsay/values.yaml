@@ -64,6 +64,10 @@ allowWeakerSecurity: false
 
 # Further settings of the agent, by their names in docs/reference/settings.md, such as log-level: debug, members-max: 1000,
 # dns-recursors: [10.0.0.2:53] or dns-ttls: {web: 10s}. They replace what the chart would set, and ports and probes follow them.
+# Clients still connect to ports 8500, 8501 and 53 of the Service. A list in join must include the Service RELEASE-members.
+# Quote strings that YAML would read as a boolean or a number, as in zone: "no". Kubernetes expands variables, so
+# $(HEARSAY_ADVERTISE) is the pod's address, which needs brackets before a port if it is IPv6. Write $$( for a literal $(.
+# The zone comes from the pod's label, which Kubernetes 1.34 sets only with the feature gate PodTopologyLabelsAdmission.
 settings: {}
 
 # The StatefulSet asks for a volume of this size for each pod. An agent of the DaemonSet keeps
@@ -78,7 +82,7 @@ hostPath: /var/lib/hearsay
 hostNetwork: false
 
 # How long a pod that is deleted goes on answering DNS and HTTP, while Kubernetes removes it from the Services.
-# It needs Kubernetes 1.30, and is ignored before that.
+# It needs Kubernetes 1.30, and is ignored before that. In the plain manifests, remove the lifecycle section on older versions.
 stopDelaySeconds: 5
 
 # Of the DaemonSet or StatefulSet, such as {type: OnDelete} or {rollingUpdate: {maxUnavailable: 10%}}. By default one pod is replaced at a time.

@@ -43,7 +43,11 @@ A list becomes a,b and a map a=1,b=2.
 {{- toJson $all }}
 {{- end }}
 
-{{- /* All settings with a fixed value, as a JSON object of strings. Those of the user replace those of the chart. */}}
+{{- /* All settings with a fixed value, as a JSON object of strings. Those of the user replace those of the chart.
+They are passed as variables, because an older image only warns about a variable that it does not know.
+
+The seeds come from DNS, because asking the API server would need an RBAC role, and the right to grant it. Their Service is
+headless, because a cluster IP leads each connection to one random pod, so pods that start together could form several clusters. */}}
 {{- define "hearsay.settings" -}}
 {{- $given := include "hearsay.given" . | fromJson }}
 {{- $name := include "hearsay.fullname" . }}
