@@ -37,7 +37,7 @@ func TestRunbooks(t *testing.T) {
 	t.Parallel()
 	needSites(t)
 	packages := buildPackages(t)
-	for page, run := range map[string]func(*journey){"production": (*journey).production, "securing": (*journey).securing} {
+	for page, run := range map[string]func(*journey){"production": (*journey).production, "tokens": (*journey).securing} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t)
@@ -94,8 +94,10 @@ func (j *journey) production() {
 	}
 }
 
-// securing runs that page on a cluster that was set up by hand with the last release, and upgraded.
+// securing runs one section of tokens.md on a cluster that was set up by hand with the last release, and upgraded.
 func (j *journey) securing() {
+	const heading = "Secure a running cluster"
+	j.page = slices.DeleteFunc(j.page, func(b block) bool { return b.heading != heading })
 	hosts := agents[:3]
 	j.enter("hearsay init --dir secret")
 	for _, name := range hosts {
@@ -135,7 +137,6 @@ func (j *journey) securing() {
 	j.hosts["web-2"].run("systemctl revert hearsay")
 	j.hosts["web-3"].run("systemctl revert hearsay")
 
-	const heading = "Turn on TLS and tokens"
 	j.restarting(func() { j.follow(heading) }, hosts...)
 	j.follow(heading)
 	j.follow(heading)
@@ -426,7 +427,7 @@ func (j *journey) runbook(page, heading string) (texts []string) {
 
 func (j *journey) diagnose() {
 	// monitor runs until it is interrupted, and doctor fails while the machine is slow.
-	j.until(strings.Replace(j.runbook("monitoring.md", "Look at a cluster")[0], "hearsay monitor", "hearsay monitor --help", 1))
+	j.until(strings.Replace(j.runbook("troubleshooting.md", "Look at a cluster")[0], "hearsay monitor", "hearsay monitor --help", 1))
 	j.until("ssh root@web-5 'hearsay info && hearsay members && hearsay lag && hearsay keys status && hearsay doctor'")
 }
 
@@ -460,7 +461,7 @@ func (j *journey) lastAgent() {
 	}, h.name)
 }
 
-// fullDisk follows "A full disk" of recovery.md.
+// fullDisk follows "A full or damaged disk" of recovery.md.
 func (j *journey) fullDisk() {
 	h := j.hosts["web-4"]
 	h.run("! cat /dev/zero > /filler")
@@ -490,11 +491,11 @@ func (j *journey) checkCommands() {
 	h := j.hosts["web-4"]
 	h.run(`echo 'check-commands = true' >> /etc/hearsay/hearsay.toml
 		echo 'check { name = "outside", args = ["touch", "/var/tmp/checked"], interval = "1s" }' > /etc/hearsay/services/outside.hcl`)
-	j.restarting(func() { h.run(j.runbook("reference/deployment.md", "Checks that run commands")[0]) }, h.name)
+	j.restarting(func() { h.run(j.runbook("install.md", "The systemd unit")[0]) }, h.name)
 	j.until("ssh root@web-4 test -e /var/tmp/checked")
 }
 
-// goBack follows "Going back to an older release" of upgrade.md, and then upgrades again.
+// goBack follows "Going back" of upgrade.md, and then upgrades again.
 func (j *journey) goBack() {
 	h := j.hosts["web-3"]
 	h.copy(j.packages.last, "last.deb")

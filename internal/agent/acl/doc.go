@@ -7,6 +7,13 @@
 //	records.go    policies, roles and tokens as they are stored, with their limits
 //	grants.go     what a token or a role gives: links, identities and templates
 //	directory.go  all records of a cluster, and the rights of a secret
+//	revocation.go which tokens a deletion ends, if several have the same secret
+//
+// Invariant: an agent that lacks the data to check a token denies the request. An older release must either
+// understand a token completely or reject it.
+//
+// Tokens are not signed statements of their rights. Agents would still need a replicated list of revocations,
+// and Consul's clients expect UUIDs.
 //
 // Package tokens keeps the records as shared facts. docs/tokens.md is the manual.
 package acl

@@ -13,7 +13,10 @@ import (
 // may have the secret again, as in Consul.
 //
 // Consul decides about the secret of a copy, and may give it to another token at any time. So the deletion of a copy
-// revokes accessors, and never the secret.
+// revokes accessors, and never the secret. Another token with that secret, which the agent did not know at the time,
+// must then be revoked separately.
+//
+// The revocation of a local token does not end local tokens of other datacenters, unless a global token has the secret too.
 
 // CopyIndex is the Changed of a record that was copied from Consul, until it is changed in hearsay.
 const CopyIndex = 1

@@ -80,6 +80,8 @@ func (s *Store) answer(_ context.Context, q hearsay.Question) ([]byte, error) {
 // Status returns the mode of each agent, and whether it has the same records as this one. With the
 // ID of a token or a policy it also says whether each has its revocation, and includes the members
 // that have left: they may start again without it.
+//
+// It asks the agents, because if each published a hash of its records, every change would cause a broadcast from every agent.
 func (s *Store) Status(ctx context.Context, revoked string) ([]api.ACLMember, error) {
 	all, own := agents(s.cfg.Node), s.report(revoked)
 	if revoked == "" {

@@ -1,5 +1,8 @@
 // Package tokens keeps the policies and tokens of a cluster as internal shared facts. Package acl
 // makes the decisions; this one follows the facts, writes them, and asks other agents about theirs.
+//
+// The management token comes from a file. Consul creates it with a request that succeeds only once in a cluster,
+// which would take consensus.
 package tokens
 
 import (
