@@ -15,6 +15,8 @@ import (
 //
 // Invariant: such a node is on a list that was fixed at the member where an operator took the step, or named the node. No other
 // member adds to it, since its own view may have nodes that joined with a leaked key later.
+//
+// The node proves its identity with its own key. If the previous ring key were enough, a leaked key would fetch its successor.
 
 // Dead stands in the omitted [Members] of a step for all dead members that will get the key by
 // themselves when they return. A node that may be on the smaller side of a partition ignores it.
@@ -22,7 +24,8 @@ const Dead = "(dead)"
 
 const (
 	// awaitFor is how long a member may be away and still get the key by itself. It is no longer than
-	// banMemory, so a ban outlasts the right that it takes away.
+	// banMemory, so a ban outlasts the right that it takes away. Without a limit, the node key on an old
+	// disk would grant access forever.
 	awaitFor = banMemory
 	// absentMax bounds the list of one step, which takes a third of an account then.
 	absentMax = 1024

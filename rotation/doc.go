@@ -26,13 +26,16 @@
 // member returns that was away at that time ([Config.Restart] has a duty for the program then). Everything else is metadata: each member publishes an account, which has
 // the IDs of its keys and the stage of each key of the cluster. If two accounts disagree about a
 // key, the later stage wins. So members that missed steps take them when they hear of them, in any
-// order.
+// order. With one version number for the whole ring, one of two concurrent changes would be lost.
 //
 // [Keyring.Expel] takes all steps without a member that must not get a key again. Members keep that
 // ban on disk ([Config.Remember]) and in their accounts, where no other member can change it. An
 // account also proves which keys its writer has. While a node is expelled, members follow only
 // accounts that prove a key which that node lacks.
 //
-// The reasons are in docs/internals/design/security.md. The models in test/model check all orders
-// of steps, partitions and restarts.
+// Any member may begin an expulsion. A separate key for operators would keep an intruder from doing so,
+// but would be one more secret to lose.
+//
+// The design is explained under "Keys and tokens" in docs/internals/design.md. The models in test/model
+// check all orders of steps, partitions and restarts.
 package rotation

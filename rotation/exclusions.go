@@ -20,7 +20,8 @@ const (
 	nameMax = 64
 	// leakedMax bounds the leaked keys. All members have about the same keys, sixteen at most.
 	leakedMax = 256
-	// cleanMax bounds the clean keys, so that a note fits into a refusal.
+	// cleanMax bounds the clean keys, so that a note fits into a refusal. A node that has missed more
+	// rotations than this may wrongly conclude that it has missed the expulsion.
 	cleanMax = 40
 	// banMemory is how long a ban is kept that has no effect any more. Until then it is a tombstone
 	// for members that were away.

@@ -31,6 +31,16 @@ import (
 // Silence may mean that the members are out of reach, or that the whole cluster has got a new key, so that nobody can
 // write a note. The key tells which: members mark those that they make from an expulsion on. With a marked key
 // a node waits without a limit.
+//
+// A node does not guess whether it has missed an expulsion, because a wrong guess after an ordinary rotation would
+// discard valid writes. If an operator copies the key by hand and keeps the facts, the expelled node's writes can still
+// get in:
+//
+//   - The key is unmarked, as from keys install --dir or init --data, and no member responds within holdMax.
+//   - The memo was deleted, so the node cannot tell that its key has changed.
+//   - The file has an old key beside the new one.
+//   - The expelled node has posed as the cluster for two minutes, and the file is replaced while the node runs.
+//   - The expelled node has given the node a key with the ID of a clean one. IDs have only 32 bits.
 
 // holdMax is how long a held node waits for a note, unless its ring has a marked key.
 const holdMax = 30 * time.Second

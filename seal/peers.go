@@ -91,7 +91,8 @@ func (t *peers) owner(id sessionID) *peer {
 }
 
 // greeting returns what the next packet to a peer must carry besides its payload: the claim of our
-// session, and an acknowledgement of the peer's session, which it writes to ack.
+// session, and an acknowledgement of the peer's session, which it writes to ack. The claim is left out
+// where it can be, since it takes a tenth of a full packet.
 func (t *peers) greeting(to member.NodeID, now second, ack *[ackSize]byte) (claims, acks bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -107,7 +108,8 @@ func (t *peers) greeting(to member.NodeID, now second, ack *[ackSize]byte) (clai
 	return !t.knownTo(p, now), acks
 }
 
-// knownTo reports whether a peer recognises our session without a claim.
+// knownTo reports whether a peer recognises our session without a claim. If first sessions needed claims,
+// these would make up most of the traffic of a new cluster, and half of its CPU time.
 func (t *peers) knownTo(p *peer, now second) bool {
 	return p.knows || (t.ownNumber == 0 && p.standing == mutual && now-p.learnt >= secondOf(member.Time(introductionTime)))
 }
@@ -326,7 +328,7 @@ func (t *peers) add(id member.NodeID, now second) *peer {
 
 // quiet returns a peer to forget. It compares evictionSample peers, which depend on the ID of the
 // new one, and returns the one that has been silent for longest. It returns a member only if all
-// of them are members.
+// of them are members. Silence alone is no reason to forget a peer, whose old packets could then be replayed.
 func (t *peers) quiet(id member.NodeID) *peer {
 	var out *peer
 	seen := 0

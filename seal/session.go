@@ -39,7 +39,8 @@ type sessionKey [keySize]byte
 func (k sessionKey) aead(suite Suite) cipher.AEAD { return suite.aead(k[:]) }
 
 // deriveKey derives the key of a session: HKDF-SHA256 (RFC 5869) of the
-// ring key with the session ID as salt.
+// ring key with the session ID as salt. The ring key itself, with random nonces, would be safe for
+// only 2^32 packets, which 10,000 nodes send in six hours at 20 a second each.
 func deriveKey(cluster ClusterID, key *ringKey, session sessionID) sessionKey {
 	info := "hearsay v1" + string(cluster[:]) + string([]byte{byte(key.suite)})
 	derived, err := hkdf.Key(sha256.New, key.secret[:], session[:], info, keySize)

@@ -9,7 +9,7 @@ import (
 )
 
 // Suite says how datagrams are sealed. Each ring key has one suite, which never changes and is not
-// negotiated.
+// negotiated, because an attacker could force two nodes to use the weakest choice.
 type Suite uint8
 
 // The suites. Number 2 is kept for processors without AES instructions.
