@@ -227,7 +227,7 @@ func TestACrowdWithoutCPUTimeKillsNobody(t *testing.T) {
 	}
 }
 
-// About one run in eight has a false death. docs/reference/edge-cases.md states that limit.
+// About one run in eight has a false death. Guarantee 9 in docs/guarantees.md states that exception.
 func TestACrowdWithoutCPUTimeOrUDPUsuallyKillsNobody(t *testing.T) {
 	testsize.Large(t)
 	t.Parallel()

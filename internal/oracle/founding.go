@@ -25,7 +25,7 @@ func (o *Oracle) Meets(node, other int) {
 }
 
 // MeetsEmpty is Meets for an agent that has no facts. A sync from it leaves no part behind, so its cluster may start anew.
-// See docs/internals/design/startup.md.
+// See Unsure in core/catchup/saved.go.
 func (o *Oracle) MeetsEmpty(node, other int) {
 	p := &o.nodes[node].run.past
 	before := p.met

@@ -103,7 +103,7 @@ var Exceptions = [...]struct {
 	Guarantee int
 	Words     string
 }{
-	Expulsion:        {1, "Its writer is expelled, or all its holders stay away"},
+	Expulsion:        {1, "The writer is expelled, or all members with a copy stay offline"},
 	ReplacedByUnseen: {1, "A later write replaced it"},
 	DeletionLost:     {2, "All members that had the deletion lose their data"},
 	LeaseRenewed:     {2, "The value is a lease, and its writer was cut off and retired"},
@@ -112,7 +112,7 @@ var Exceptions = [...]struct {
 	WriterGone:       {5, "The writer is gone, and no member within reach has the earlier write"},
 	WriterRewound:    {5, "The writer has restarted with a clock that went back"},
 	NoLongerCounts:   {6, "Members that no longer count"},
-	ArrivesInPart:    {6, "A write cannot wait for earlier ones that only a slow member has"},
+	ArrivesInPart:    {6, "A slow member's write is applied out of order"},
 	Founder:          {7, "An agent bootstraps a cluster"},
 	FewWitnesses:     {9, "Fewer than three members are left"},
 	WrongClocks:      {9, "Clocks are wrong"},
