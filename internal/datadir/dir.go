@@ -43,6 +43,8 @@ type Dir struct {
 }
 
 // Identity returns the key of the node in a data directory. On the first start it creates both.
+//
+// That start needs a writable disk, because a node that cannot save its identity would restart as a different member.
 func Identity(dir string) (*seal.Identity, error) {
 	if err := snapshot.OS().MkdirAll(dir); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("data directory: %w", err)

@@ -1,5 +1,5 @@
 // Package datadir is the data directory of a node, for agents and for embedded nodes alike.
-// docs/reference/storage.md describes it for operators.
+// docs/recovery.md describes it for operators.
 //
 //	dir.go     opens and closes all of it
 //	saver.go   the goroutine that writes one log of package snapshot
@@ -13,6 +13,9 @@
 // Each log has a goroutine of its own, so that a slow or failing disk never delays the protocol.
 // Changes are gathered for [SaveDelay], unless somebody waits for them in [Saver.Flush]. When the disk
 // fails the node goes on, says so, and tries again.
+//
+// A log records changes of state and not operations, so replaying it needs neither a clock nor the protocol. The state
+// must fit into memory, and the supervisor must allow time for the snapshot that a node writes when it stops.
 //
 // The [State] is small, and is always saved as a whole, in these records:
 //

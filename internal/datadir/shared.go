@@ -33,6 +33,10 @@ const (
 //
 // The first installation has the directory itself, where agents that name no owner keep their data. So nothing moves in
 // an upgrade or on the way back. Each other one has a subdirectory. Nothing is ever deleted.
+//
+// The agent chooses its part, because a hostPath with the name of the release would need a lookup in an upgrade, which
+// helm template cannot do. A release with a new Secret would also find the data of the old cluster. An unlocked
+// directory does not prove that its owner is gone, since that agent may be restarting; see IsGone.
 type Share struct {
 	Root    string
 	Owner   string
