@@ -23,6 +23,10 @@ import (
 // A crowd that keeps arriving would put off steps 2 and 3 for ever, so the first of its seeds takes the turn; see [Machine.lead].
 //
 // A node that may have a part of a cluster's facts needs a member that has had all of them, or [Machine.Bootstrap].
+//
+// Step 1 does not wait for a seed that refuses connections, since no member runs there, and every first installation
+// would take Patience. Step 3 asks all members, since a sample could miss the only one that has the data. The leader of
+// a crowd accepts that risk for members that have not reached a seed yet.
 
 const (
 	// settle is how long the number of members must stay the same before starting members decide

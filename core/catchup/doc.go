@@ -1,5 +1,6 @@
 // Package catchup decides whether a node has its cluster's data: the members, their metadata and the
-// shared facts. Until then an empty answer may be wrong. docs/internals/design/startup.md has the reasons.
+// shared facts. Until then an empty answer may be wrong. "Startup and staleness" in docs/internals/design.md
+// has the reasons.
 //
 //	state      ready  event                                                           next state
 //	searching  no     found: a ready member has the data that the node needs          syncing
@@ -25,6 +26,14 @@
 // There is one exception to the column "ready". A join request can say that its sender has KV data. If a node in the
 // state alone receives such a request, it becomes unready until the sender's startup state arrives, for at most 2 s.
 //
+// A node is ready when it has the data of one source. If several clusters merge at once, or members restart together
+// with a seed that has lost its disk, it can lack writes of other members until anti-entropy brings them. Preventing
+// that would take a fetch from every member. A node without seeds is a source from its start, so a node that waits for
+// a silent seed becomes ready without that seed's data when the two meet.
+//
+// A node that was ready before a merge goes on with a part of the data if the other cluster disappears. Otherwise any
+// cluster that connects briefly could block it for ever.
+//
 // Every change must keep these invariants:
 //
 //   - A node reports nothing as missing until it has synced or bootstrapped.
@@ -32,6 +41,9 @@
 //   - No single node can make a working cluster unready.
 //   - Only the [Machine] decides whether the node has synced. Everything else reads its [Status].
 //   - Releases 0.5 and 0.6 understand what the node publishes, and the states that any release has saved stay readable.
+//     After a rollback an earlier release reads the saved state too, so add new data at its end.
+//   - A node that knows a source syncs instead of bootstrapping, even if it once started the cluster itself.
+//   - A smaller cluster never makes a larger cluster unready.
 //
 // The files use the term "facts" for KV data, "lone" for a single node, and "contact" for a member that the node has joined:
 //

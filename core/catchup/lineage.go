@@ -12,6 +12,9 @@ type Founding = wire.Founding
 
 // Lineage is the set of clusters whose data a node has. A node inherits it from its source, so it has one element
 // unless clusters have merged. It is sorted, and filled from the start. The zero value is a lineage that is not known.
+//
+// A merge keeps the names of both clusters, because a node whose sync was interrupted recognizes its sources by that
+// name.
 type Lineage [wire.LineageMax]Founding
 
 // compare is the order of a lineage. It is that of release 0.6, which reads only the first element.

@@ -1,5 +1,6 @@
 // Package census decides which members count, and from that whether this node may be cut off from most
-// of them; see docs/internals/design/failure-detection.md. Other packages read the results, and do not count members themselves.
+// of them. Stale reads, the cleanup of tombstones, the catalog and the partition guard all need the same answer,
+// so they read the results and do not count members themselves.
 //
 //   - standing.go: the standing of one member;
 //   - census.go: the count of all;

@@ -14,5 +14,10 @@
 // A part asks for packets, rumors and events through an effect.Out, as the machines do. None is for
 // concurrent use. Most tests of the parts are in package core, since they need whole nodes that talk to each other.
 //
+// Parts do not import each other, because the imports would form cycles: join starts an exchange of antientropy, which
+// can in turn complete a join. An event bus would make the order of packets depend on the order of subscriptions, and
+// readers could not find a handler by following calls. Machines are not behind interfaces, because each interface would
+// repeat most methods of its only implementation.
+//
 // ARCHITECTURE.md lists the parts with their jobs.
 package parts

@@ -9,6 +9,10 @@
 // root, since otherwise each comparison with them would find a difference. It also passes on the
 // messages of rejected nodes, since the others need them.
 //
+// Each node decides for itself, because a vote needs a fixed set of voters. If all followed the first member that saw
+// the candidate, a member with an outdated rule could decide for the whole cluster. A rejected node is not listed as
+// dead, because it would keep refuting that. While members disagree about a node, the cleanup of tombstones waits.
+//
 //   - gate.go: when the rule is asked, and what is remembered of a rejected node;
 //   - screen.go: what becomes of its messages;
 //   - listed.go: its share in the root;

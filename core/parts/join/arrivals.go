@@ -12,6 +12,9 @@ import (
 // This file makes a new or restarted node known at once. Its rumor would reach the last members only after several
 // gossip intervals, so the member that has met it tells the others itself. Those that arrived just before it
 // hear of it on the streams of their joins, and the rest in a datagram. The rumor makes up for lost ones.
+//
+// A restarting node does not announce its contacts. It has five of them, so the same members would be announced several
+// times, which would delay a mass restart on slow links.
 
 // arrivals is the nodes that this one has met in joins, without a pause of RushPause. There are at most RushMin.
 type arrivals struct {

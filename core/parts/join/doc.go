@@ -18,4 +18,8 @@
 //
 // The driver decides where to join and when to try again (internal/node/seeding). Package admission decides whether a
 // node is let in, and package catchup when it has its data. core/testdata/01-join.txt shows the packets.
+//
+// Handshakes and signatures take most of the CPU time of a join. A node needs a handshake with every seed, because the
+// seeds may belong to different clusters. Fetching metadata only from its owner, fetching it at most once a second, and
+// collecting garbage less often do not make a join cheaper.
 package join

@@ -4,6 +4,9 @@
 // A state is never broadcast, so a start costs each node the same in a cluster of any size. It travels with the
 // answer to a join, with a digest and its answer, and to members that have asked for it.
 //
+// As metadata, each change would cost every member a verification, so the cost of a start would grow with the square of
+// the cluster size. In each ack, the state would raise idle traffic for a value that changes once in a run.
+//
 //   - loader.go: the news that may change a decision, and how often one is made;
 //   - look.go: what package catchup sees, and what becomes of its decision;
 //   - states.go: when startup states are sent and requested, over which transport, and which joins require a fetch;

@@ -9,7 +9,11 @@ import (
 // Kubernetes lists a pod in DNS about a second after its start. So pods that start together ask for their Service too
 // early, and CoreDNS repeats that answer for 30 s: no such name, or the pods that are gone. Its cache has one entry for
 // each name and type, and SRV records list the same pods. A pod that has not joined therefore asks for these, too, but
-// not before they are likely to be right. See docs/internals/design/startup.md.
+// not before they are likely to be right.
+//
+// Delaying the first lookup would slow down every new node, and would not help if the cache has pods that are gone. The
+// SRV records do not help if the server applies a negative answer to all types. If DNS lists no other pod, an empty pod
+// bootstraps after the first of these questions, since a longer wait would slow down every installation.
 var freshQuestions = []struct {
 	after  time.Duration // since the start of the node
 	prefix string
