@@ -26,9 +26,9 @@ var (
 	fleetSize = flag.Int("fleet", 10, "how many members it has")
 )
 
-// Two things outlast their cause (see docs/internals/design/replication.md):
+// Two things outlast their cause (see core/facts/past.go and forgotten.go):
 // a record of each host that has written, here with its part of the counter,
-// and the last forgotten deletions. These are the bounds of docs/reference/kv.md, in bytes.
+// and the last forgotten deletions. These are their bounds, in bytes.
 const (
 	hostOnDisk, hostInMemory           = 200, 1000
 	forgottenOnDisk, forgottenInMemory = 40, 200

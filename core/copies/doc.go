@@ -1,5 +1,5 @@
-// Package copies gets writes of shared facts onto the disks of members. docs/internals/design/writes.md
-// gives the reasons.
+// Package copies gets writes of shared facts onto the disks of members. "Durable writes" in
+// docs/internals/design.md gives the reasons.
 //
 // Writes spread by broadcast, and reach the disks a second later. If an application waits for copies, the [Writer]
 // asks as many members as it needs to save now, and others if those are late. A [Holder] waits until it has all
@@ -8,6 +8,18 @@
 // gathered into one batch; see group.go. zones.go spreads the copies over zones.
 //
 // If no lane works between the two, a third member passes on the request and the answer, as it does for a probe.
+// A longer chain is never needed, since a member that no single helper reaches is declared dead.
+//
+// Requests are separate messages. With a flag in the broadcast, all members would sync their disks. Callers also ask for
+// copies after the broadcast. A writer learns from the first answer whether a member has a disk. Announcing that
+// in metadata would save one request, but cost a signature for each member, and applications would see the entry.
+//
+// A wait settles for fewer copies if too few members have disks, since it could otherwise never succeed in a cluster
+// without data directories. It never settles because members are unreachable, or a network fault would weaken
+// durability.
+//
+// System calls and the scheduler take about half of the CPU time of a durable write, and the store less than a tenth.
+// Running all goroutines on one thread would gain only about a tenth, and limit the agent to one CPU.
 package copies
 
 import (

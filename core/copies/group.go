@@ -15,6 +15,9 @@ import (
 // took: for slower clients, batches that take turns are faster.
 //
 // Writes that do not follow answers gain nothing by that. So it begins only under steady load, and rests if groups stay incomplete.
+//
+// Groups halve the number of syncs. Where syncs and CPU time cost nothing, as in the simulator, they can lower
+// throughput by a tenth.
 type group struct {
 	// Of the last batch:
 	first, last uint64 // its writes

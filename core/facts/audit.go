@@ -24,6 +24,11 @@ import (
 // If the gist is enough to find the difference, B sends the dots at once, with an empty sketch. A
 // dead write stays dead, and is dead on every node. So it does no harm if these messages are lost,
 // late or repeated.
+//
+// Sketches are used only here, because vectors are far cheaper for missing writes, unless thousands of writers have
+// made one write each. Fingerprints of ranges would need about eight times the bytes of a sketch when few entries
+// differ, and a tree on each node. A Bloom filter in front of the sketch (arXiv 2510.27614) grows with the whole store,
+// so it pays only when very many entries differ.
 type audit struct {
 	cfg     *Config
 	own     *own

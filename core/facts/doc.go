@@ -14,13 +14,16 @@
 // Merging is commutative, associative and idempotent. A write is merged however late it comes, and
 // a known write never becomes unknown, unless its dot was used twice; see rollback.go.
 //
+// Dots, and deletions that outlast their tombstones, follow DottedDB (Gonçalves, Almeida, Baquero, Fonte, SRDS 2017).
+// No two writes may have the same dot, since each member would keep whichever arrived first; see [Store.SetEpoch].
+//
 // # Forgetting
 //
 // In a round, the members find out which writes all of them have seen. Tombstones among these can
 // be forgotten, and so can the records of writes that later ones have replaced. A node that was
 // away gets the dots of such writes without a record of what they did. It then asks a peer which
-// of its own entries are dead, that is, deleted or replaced. docs/internals/design/replication.md
-// gives the reasons.
+// of its own entries are dead, that is, deleted or replaced. "Replication" in
+// docs/internals/design.md gives the reasons.
 //
 // # Parts
 //

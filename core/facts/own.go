@@ -24,6 +24,10 @@ type own struct {
 
 // mayRenew reports whether to write a lease again that a peer has called dead. Each gets one try in a while:
 // if the new one is dead as well, the key was deleted.
+//
+// Once that deletion is forgotten, a writer that was retired while it ran renews a deleted lease. A list of deleted
+// leases would have to forget entries as well, and without renewals a program would lose all its leases after a long
+// absence.
 func (w *own) mayRenew(now member.Time, seq uint64) bool {
 	if now >= w.renewUntil {
 		w.renewUpTo, w.renewUntil = w.seq, now.Add(2*roundEvery)
@@ -33,6 +37,10 @@ func (w *own) mayRenew(now member.Time, seq uint64) bool {
 
 // SetEpoch begins a new epoch of this node. Its writes are numbered from a point that depends on
 // the anchor of this process, so that another process in the same epoch uses other numbers.
+//
+// The random part is in the numbers, because an epoch of 40 bits has too little room for it. A node cannot ask the
+// cluster for an unused epoch, since it must be able to write while it is cut off. A new node key for each start would
+// make dots unique too, but every restart would look like one member dying and another joining.
 func (s *Store) SetEpoch(now member.Time, epoch member.Epoch) {
 	if s.own.origin != nil && epoch == s.own.epoch {
 		return

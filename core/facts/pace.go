@@ -8,6 +8,9 @@ import (
 
 // pace limits how fast this node writes, if others cannot keep up. The rate has additive increase
 // and multiplicative decrease (van Renesse et al., LADIS 2008).
+//
+// The signal is the backlog of this node. The paper slows a writer when a peer lacks more than one message holds, but
+// that also happens whenever a node joins a healthy cluster.
 type pace struct {
 	most, rate int         // bytes a second: the limit, and the present rate
 	tokens     int64       // what may be written now; negative after a large write

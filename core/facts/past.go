@@ -9,7 +9,12 @@ import (
 
 // Each epoch in which a node writes is an origin, and stays open after its end: some member may have
 // a write of it that no other has, for however long. So vectors grow with restarts. To bound that, a
-// writer closes its own oldest epochs; see docs/internals/design/replication.md.
+// writer closes its own oldest epochs.
+//
+// A write that turns up after its epoch was closed counts as deleted. A node therefore does not close its last epoch at
+// a clean restart: it may have started from a backup that lacks the last writes. Keeping all epochs is no option
+// either, since a node in a crash loop would fill a frame with its vector in a day and a half. The entry of a former
+// host stays for ever, since a disk with its old values may reappear at any time.
 //
 // One more origin stands for the closed epochs of a node: its past, with the epoch [wire.PastEpoch].
 // The numbers of its writes are epochs: a node that knows write 5 of a past knows all writes that the

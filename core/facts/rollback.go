@@ -15,6 +15,14 @@ import (
 //
 // If a peer has another write under such a dot, or knows a dot that this process has not used, there was a rollback. The
 // node then repeats the writes in doubt in a new epoch. It also forgets their dots, so that it gets what those stand for elsewhere.
+//
+// A jump of the clock only prompts a check, and does not begin a new epoch. The jump may come after dots were reused,
+// and a new epoch would fail all pending durable writes at each harmless adjustment.
+//
+// A rollback can go unnoticed if the peer never got the writes that were undone, if the epoch of the snapshot has been
+// closed since, or if the node sees no pause and reuses a dot within about 5 s. A counter keeps the increments of only
+// one of the two histories. A write that was in flight during the snapshot is repeated, and returns if its deletion is
+// forgotten by then.
 
 // doubt is the writes of this process in one epoch that are not verified: those after After, up to To.
 type doubt struct {

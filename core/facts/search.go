@@ -11,6 +11,10 @@ import (
 
 // search finds out whether writes are lost that their writer can no longer send. It asks each live member for its
 // vector. The node is behind until the writes are here, or each member has shown that it lacks them too, or is out of reach.
+//
+// Waiting for a write that no longer exists would leave every member stale for ever. A node cannot see that it lacks
+// the first writes of a process that it has never met, since their numbers begin at a random point. Anti-entropy still
+// brings them.
 type search struct {
 	cfg     *Config
 	context *context

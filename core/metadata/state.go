@@ -12,8 +12,11 @@ import (
 )
 
 // An owner signs each write, and also its state: the list of all entries that it holds after the write. One
-// verification of that stands for those of all entries, and shows that none was left out. See
-// docs/internals/design/security.md.
+// verification of that stands for those of all entries, and shows that none was left out.
+//
+// The signature travels with the write. Under a key of its own, each write would need a second write. The hash is
+// computed anew each time: an attacker could find other entries with the same sum of short hashes, and secure
+// incremental hashes take kilobytes for each member.
 
 // proof is what a replica can show of its state.
 type proof struct {

@@ -116,6 +116,8 @@ func itemOf(high, low uint64) (i Item) {
 // If there are few differences, the symbols are enough to find them. If there are many, the
 // counts show how many there are, to within a tenth. So the peer can answer with the right number
 // of symbols, without another round trip.
+//
+// In the paper, the sender streams symbols until the receiver says stop, which wastes a round trip's worth of data.
 
 // gistMax is the largest number of symbols that a gist covers, in full or by their counts.
 const gistMax = 256

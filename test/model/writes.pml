@@ -1,5 +1,5 @@
 /*
- * The identities of writes (docs/internals/design/replication.md): no two writes may share
+ * The identities of writes (docs/internals/design.md, "Replication"): no two writes may share
  * one, and none may be hidden, whatever the disk and the clock of their node say.
  * See README.md; ./check runs this model and its mutants.
  *

@@ -1,5 +1,5 @@
 // Package confirm knows which members have the writes of shared facts that this node has made. A caller can
-// wait until readers at all of them see those; docs/internals/design/writes.md has the promise.
+// wait until readers at all of them see those; guarantee 4 in docs/guarantees.md is the promise.
 //
 // It learns that in three ways, the cheapest first:
 //
@@ -10,6 +10,10 @@
 // A wait also ends after one to ten seconds, and then names the members that are lacking; see view/confirm.go.
 // A member that is lacking at the end of a wait becomes a laggard. Later waits and receipts leave it out until it
 // has caught up.
+//
+// Giving up on slow members sooner would add warnings to many writes behind cross traffic, and the slowest writes would
+// be no faster. Members do not acknowledge to the writer directly, since it would get a packet from each of them for
+// each write.
 //
 //   - tracker.go: what other packages may call;
 //   - coverage.go: what each member has;

@@ -9,8 +9,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// This file sends and obtains the signatures of whole states; see
-// docs/internals/design/security.md.
+// This file sends and obtains the signatures of whole states; see core/metadata/state.go.
+// A new node can become ready before it has checked that no relay has left out entries.
 
 // unsignedStates are the members whose metadata has come without the signature of its state: as a rumor,
 // or from a member that has left entries out. This node asks for the signature until it has it.

@@ -5,8 +5,9 @@
 // [wire.WriteBroadcasts] tells the receiver that what follows is for this machine. Writes are kept for repair for
 // only a few seconds. After that, anti-entropy finds a missing write when two members compare hashes of their data.
 //
-// docs/internals/design/writes.md explains the design. Its section "Changing flow control" gives the file and the
-// invariant for each limit and rule. This package has the following files:
+// "Durable writes" in docs/internals/design.md explains the design, and the comment of internal/sender gives the
+// invariant of each of its files. Which writes a receiver applies early is decided in core/facts/order.go, and the
+// write rate under backpressure in core/facts/pace.go. This package has the following files:
 //
 //   - writes.go: the broadcast machine, and what arrives through it;
 //   - shared.go: what the sender is told about the network, and the encoding of its batches;

@@ -3,7 +3,14 @@
 // An application can write much faster than the network carries. If the node sent everything at once, the writes of
 // all other members would wait in the link's queue. A [Sender] keeps the excess in a backlog at the writer instead.
 // It does no encoding and knows no members, so its tests need only a fake [Link].
-// The section "Flow control" of docs/internals/design/writes.md explains the design.
+// "Durable writes" in docs/internals/design.md explains the design.
+//
+// Writes do not follow the window for messages, because random loss alone shrinks that window, and late writes would
+// blame healthy members. It also shrinks only after a burst has filled the queue. Accepting an import only as fast as
+// it can be sent would avoid the backlog, but the client's timeout could then leave the import half done.
+//
+// A value is never split, because releases 0.5 and 0.6 read only whole values. Since the faster members set the pace, a
+// writer can saturate a slow link between two sites if a member of its own site acknowledges quickly.
 //
 // The [Sender] moves the writes:
 //

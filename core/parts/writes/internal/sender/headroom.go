@@ -12,6 +12,9 @@ import (
 // train: a few full datagrams, the last of which is late by the time that the link needs for all of them. If that time
 // is short, the window is enlarged at once. Probes then enlarge it further, until a probe is delayed by a queue.
 //
+// Trains are not repeated during a backlog, because they would use much of a slow link, and queue behind the writer's
+// own data. Sending the first batch during the train does not end a burst sooner on routes with high latency.
+//
 // Invariants:
 //   - The headroom is a lower bound for the window, so it never shrinks the window.
 //   - A backlog gets one train, and another only if the latency has risen.

@@ -13,6 +13,8 @@ import (
 // pauses until its window is empty, and then sends empty batches as probes. This pause is called a drain. A delay that
 // remains comes from the route or from other programs, and sending less would not shorten it.
 //
+// Shrinking the window to its minimum is not enough, because the samples could still include a queue.
+//
 // Invariants:
 //   - The estimate falls with any shorter sample, but only a drain raises it permanently.
 //   - Scheduled drains begin at the same moments on all writers.
