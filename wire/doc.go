@@ -15,7 +15,7 @@
 //
 // Decoders return slices of their input, and never allocate memory from a length that they have
 // not checked. They refuse what exceeds the limits in limits.go, and name the field and the
-// offset at which they stopped. docs/internals/protocol.md draws every body.
+// offset at which they stopped. docs/internals/protocol.md specifies every body.
 //
 // A [Scanner] reads the messages of a payload, each with its [Trailers].
 //

@@ -112,8 +112,7 @@ func TestUnknownTypesAreSkipped(t *testing.T) {
 	}
 }
 
-// docs/internals/protocol.md states these sizes, so that its readers can tell how many of each
-// message fit into a datagram.
+// These sizes tell how many of each message fit into a datagram.
 func TestSmallestBodies(t *testing.T) {
 	entry := wire.Entry{Version: 1, Key: []byte("k")}
 	loopback := netip.MustParseAddrPort("127.0.0.1:1")
