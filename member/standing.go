@@ -3,7 +3,7 @@ package member
 import "fmt"
 
 // Standing says whether a member counts. Each node decides it in one place, from the member's [State]
-// and from what else it knows; see docs/internals/design/failure-detection.md.
+// and from what else it knows; see package core/census.
 type Standing uint8
 
 // The standings.

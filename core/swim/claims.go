@@ -213,6 +213,9 @@ func (c *claims) takeEarly(rec *wire.Record) wire.Accuse {
 
 // onAccuse handles an accusation of one member by another; via is the member that passed it
 // on.
+//
+// A retirement is not signed by its subject, so it is accepted only for a member that is dead here. If time has
+// caused it, the member must have been dead here for seven eighths of that time.
 func (c *claims) onAccuse(now member.Time, via effect.Peer, a *wire.Accuse) {
 	e, known := c.table.find(a.Subject)
 	switch {

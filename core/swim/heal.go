@@ -247,6 +247,8 @@ func (h *heal) outlastsSuccessor(now member.Time, e *entry) bool {
 }
 
 // retire turns a dead member into one that has left, and spreads that.
+// If each node followed only its own setting, member lists could differ for days, and the cleanup of tombstones could
+// not finish.
 func (h *heal) retire(now member.Time, e *entry, by member.NodeID) {
 	retired := e.claim()
 	retired.State = member.Left

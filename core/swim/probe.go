@@ -13,6 +13,9 @@ import (
 
 // stage is how far a probe has gone. Each stage lasts for the timeout of the target, see
 // timeoutOf, and the last one for twice as long. The later ones last longer while there are queues, and all do while one stands.
+//
+// SWIM asks helpers after one ping. With a second ping, one probe in a hundred needs them at 5 % loss, instead of one
+// in ten.
 type stage uint8
 
 const (
@@ -164,6 +167,7 @@ func (pr *prober) ping(now member.Time, e *entry, seq wire.Seq, lane effect.Lane
 // failed ends a probe without an answer, and lets the judge suspect the target. Each helper
 // that sent no nack makes the local health worse, since the fault may be this node's own
 // (Lifeguard section IV-A).
+// If all helpers send a nack, the network of this node works, and its health stays the same.
 func (pr *prober) failed(now member.Time) {
 	p := pr.probe
 	pr.probe.stage = answered

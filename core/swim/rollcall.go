@@ -13,6 +13,9 @@ import (
 // would have to probe all others in turn, at the pace of their poor local health. So a node calls the roll if a suspicion has found
 // too few witnesses in half of SuspicionMax, and hardly anybody was heard meanwhile. Those that do not answer get the other half
 // to refute.
+//
+// A small group that is cut off may thus suspect all healthy members. If such a suspicion ends just before its
+// refutation arrives, a node of the group briefly lists that member as dead.
 type rollCall struct {
 	since  member.Time     // members that were heard after this time are present
 	called []member.NodeID // in this batch

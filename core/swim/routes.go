@@ -50,6 +50,9 @@ func (m *Machine) OnProgress(now member.Time, id member.NodeID) {
 }
 
 // progressWait is how long a stream with a backlog takes to show progress: a second until the report, and one for its way.
+//
+// Letting pings overtake other frames would not replace these reports, since a ping would still wait for the frame
+// that is being sent. A connection for each probe would multiply the handshakes of a mass join.
 const progressWait = 2 * time.Second
 
 // showsProgress reports whether a member answers on a stream, and reports the progress of frames. If it is gone, its stream has failed,

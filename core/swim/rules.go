@@ -4,7 +4,7 @@ package swim
 // contributes. Nothing but measurements should do so.
 type Rules uint16
 
-// The rules; docs/internals/design/failure-detection.md has the reasons.
+// The rules. The code that each rule switches off gives its reason.
 const (
 	// RuleSchedule probes every member once in each period.
 	RuleSchedule Rules = 1 << iota

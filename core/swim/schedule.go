@@ -10,6 +10,10 @@ import (
 // having agreed on it: they order the members by ID, and count the periods of the wall clock.
 //
 // In each period, every node begins its probe in the first part, the beat.
+//
+// A clock skew of less than 2 s looks like network delay and is not corrected, so it can delay a probe by as much.
+// Until the members have compared their clocks, or if half of the clocks show another time, they have no common
+// schedule, and a failure can be found late by a period for each member.
 type schedule struct {
 	cfg    *Config
 	table  *table

@@ -269,6 +269,8 @@ func (j *judge) convinced(now member.Time, e *entry) bool {
 }
 
 // considerQuiet considers a quiet suspicion that has too few accusers to become public.
+// An overloaded node drops the suspicion. Publishing it after the overload would accuse many more healthy members
+// on links that other programs saturate.
 func (j *judge) considerQuiet(now member.Time, e *entry) {
 	s, t := &e.suspicion, &j.cfg.Timing
 	wait := j.witnessWait() + 2*j.cfg.Congestion.Standing(now)
@@ -423,6 +425,9 @@ func (j *judge) clear(e *entry) {
 
 // becomeGone changes the state of a member to dead or left, as claim c says, and spreads that. by
 // is the accuser, or the member itself. age is how long ago it happened, as far as others know.
+//
+// Each death is spread at once. Collecting several in one rumor would save little traffic, and would delay all of
+// them.
 func (j *judge) becomeGone(now member.Time, e *entry, c member.Claim, by member.NodeID, age time.Duration) {
 	refuser, confirmed := e.suspicion.firstRefuser(), j.isRefused(e)
 	j.clear(e)

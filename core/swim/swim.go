@@ -2,11 +2,21 @@
 // (Das, Gupta, Motivala, DSN 2002), with the local health and the nacks of Lifeguard (Dadgar,
 // Phillips, Currey, DSN 2018).
 //
-// It differs from the papers in these points; docs/internals/design/failure-detection.md gives the reasons. Witnesses
+// It differs from the papers in these points; docs/internals/design.md gives the reasons. Witnesses
 // decide which members are dead. Each node signs its own record. An accusation counts only for
 // the epoch and incarnation that it names. A member that is reported dead, and was not
 // suspected before, is suspected first. Dead members are contacted again until they are
 // forgotten. A member that leaves waits for acknowledgements.
+//
+// A change must keep these invariants:
+//
+//   - Only a member itself raises its incarnation.
+//   - An accusation counts only for an incarnation that the accused has signed. Otherwise anybody could name the
+//     highest possible incarnation, which cannot be refuted.
+//   - A node ignores members that it lists as dead, except for their refutations.
+//   - Accusations by suspect or dead members do not count. A member behind a one-way partition would otherwise
+//     accuse everybody.
+//   - Only package census counts the missing members, so that all packages agree on whether this node is cut off.
 //
 // Other packages use [Machine]. It passes what arrives to its parts; each is a type that holds
 // the other parts that it may use. Begin with the conversations in core/testdata/*.txt, and

@@ -13,6 +13,8 @@ import (
 
 // entry is what is known of one member. Each node has one for each member, so its size
 // matters; TestSizeOfAnEntry bounds it.
+// Keeping round trips and coordinates for only a few peers would save memory, but would leave them unknown for most
+// members.
 type entry struct {
 	wire.SignedRecord             // the latest one accepted
 	since             member.Time // when state began, as far as known

@@ -72,7 +72,7 @@ func LAN() Timing {
 		ProbeTimeout:  200 * time.Millisecond,
 		Helpers:       3,
 		Witnesses:     8,
-		Suspicion:     5 * time.Second,
+		Suspicion:     5 * time.Second, // a migrating virtual machine can pause this long; 3.5 s would evict many
 		SuspicionMax:  30 * time.Second,
 		HealthMax:     7,
 		FlapWindow:    4 * time.Minute,

@@ -13,6 +13,8 @@ import (
 // rounds in place of seconds. In a round this node pings the member, and then another one, the control. The round ends when a later
 // ping than the member's was answered, and a period has passed. So it lasts as long as the load makes answers take, and the
 // pings slow down with it. Anything from the member ends the watch.
+//
+// Detection then takes about a dozen rounds. A cluster of two has no control, and so cannot use a watch.
 type watch struct {
 	target   *entry
 	since    member.Time

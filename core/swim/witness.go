@@ -199,6 +199,7 @@ func (j *judge) onDenial(from effect.Peer, e *entry) {
 }
 
 // heardThroughQueue takes any packet of an accused member for an answer. If it is a suspect, its time to refute begins again.
+// Only this node learns of that. A rumor for each such packet would add much traffic while the network recovers.
 func (j *judge) heardThroughQueue(now member.Time, e *entry) {
 	if s := &e.suspicion; s.public != 0 {
 		s.started, s.heldUp = j.evidence.connectedTime(now), 0
