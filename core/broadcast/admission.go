@@ -8,6 +8,9 @@ import (
 )
 
 // Room returns which publishers may send a message of some size now. Those that cannot wait are the only exception.
+//
+// An urgent call gets room only if little is queued ahead of it. Accepting every call before its deadline would keep
+// lengthening the queue of a saturated link, until accepted messages expired.
 func (ts *turns) Room(now member.Time, size int) congestion.Room {
 	window := ts.cfg.Congestion.Throttle.Window(now, smallWindow)
 	isLarge, ahead := ts.isLarge(size), &ts.receipts.own

@@ -32,6 +32,9 @@ func (rc *receipts) tookLong(took time.Duration) bool {
 }
 
 // exceedsAllowance reports whether a further large message should wait. If nothing is answered, the network may be broken rather than slow.
+//
+// There is no slow start as in TCP. It would fail calls with short deadlines on fast, idle links, and messages would
+// still be lost when many nodes begin a burst at once.
 func (rc *receipts) exceedsAllowance(now member.Time) bool {
 	if len(rc.spreading) == 0 {
 		return false

@@ -15,7 +15,7 @@
 // delivered or reported as missed, unless it was published before this node joined.
 //
 // Broadcasts themselves are not signed. Sessions between members are authenticated, so only a
-// member can forge the broadcasts of another; docs/internals/design/security.md says why that is accepted.
+// member can forge the broadcasts of another. Verifying a signature would cost more than all other work on a message.
 //
 // # A broadcast on its way
 //
@@ -23,8 +23,8 @@
 // member of each span, the delegate. A delegate acknowledges the relay and does the same for its own
 // span. When all members of the span have answered or were given up, the delegate sends a
 // [wire.Report] with their number. If a delegate is silent, others get its span. Members that
-// still lack the broadcast learn of it from digests and pull it. docs/internals/design/broadcast.md
-// has an example, and explains zones and large messages.
+// still lack the broadcast learn of it from digests and pull it. The tree follows El-Ansary et al. (IPTPS 2003),
+// and the repair follows Plumtree (Leitão et al., SRDS 2007, section 3.3). docs/internals/design.md has the reasons.
 //
 // # Internal packages
 //
@@ -104,4 +104,50 @@
 //
 // These types share three records: a link, a broadcast and an origin. If one type sets a field of such a
 // record, the field's comment names that type in parentheses.
+//
+// # Changing the code
+//
+// Publish, Receive and Tick queue work for each peer, and Flush turns that work into packets. The same code carries
+// messages and writes, so a change affects both unless it checks [Config.Batched]. In this list, the first line says
+// where to start, and the second line states the invariant to keep:
+//
+//	default limits and delays  Limits and Timing in config.go; core/parts/writes overrides them for writes
+//	                           The largest message fits within every limit on bytes.
+//	the shape of the tree      fanout and cut in internal/topology/plan.go
+//	                           Spans do not overlap, and leave out no known member.
+//	zones                      internal/topology/zones.go for their members, and zones.go for sending
+//	                           Each zone gets the message, or a notice without the payload.
+//	a received relay           onRelay in machine.go, then intake.go, and serve in push.go
+//	                           A message is delivered at most once.
+//	what counts as lost        onDatagramTimeout and onChunkTimeout in acks.go, and timeout.go
+//	                           Data that is only queued is not sent again.
+//	retries and new delegates  onLoss and isExhausted in acks.go
+//	                           Extra copies are subject to congestion control.
+//	send queues                internal/reliable/queue.go; lane.go has the full window for small messages
+//	                           An entry is in flight until it is acknowledged or closed.
+//	retention                  retention.go
+//	                           The limit on retained bytes applies however slow a transfer is.
+//	duplicate detection        internal/dedup/set.go
+//	                           Peers of all releases compare the hash of the set, so it must not change.
+//	finding gaps               digests.go and holes.go
+//	                           A listed broadcast is delivered or reported as missed.
+//	repairing gaps             repair.go and pull_answers.go
+//	                           Pulls are subject to congestion control, and a loss is reported.
+//	a pull's peer or size      pull and pullChunks in repair.go; sources.go and pulls.go in internal/gap
+//	                           Peers take turns, and pulls shrink while responses are lost.
+//	delivery order             delivery.go
+//	                           An ordered message waits until all earlier ones have arrived or were given up.
+//	incomplete broadcasts      chunks.go
+//	                           A member without room still acknowledges and forwards the chunks of messages.
+//	the send buffer            owed.go
+//	                           One slow member among several does not block Broadcast.
+//	receipts                   receipts.go
+//	                           No member is counted twice.
+//	limits of direct messages  newDirects in direct.go; sender.go and receiver.go in internal/direct
+//	                           A lack of room at the receiver delays a message, and never causes a refusal.
+//
+// The unit tests run several machines on a small lossy network, which rig_test.go provides. The scripts 16 to 19 and 25
+// in core/testdata show the packets. After a change to timing or traffic, also run LARGE_TESTS=1 go test ./sim, and
+// check the cost table. A heuristic for large messages is worth keeping only if it improves some case in
+// sim/broadcast_links_test.go or sim/link_test.go by at least a tenth.
 package broadcast

@@ -144,6 +144,7 @@ func without[T comparable](list []T, x T) []T {
 // like any others. When there is nothing left to do, only its last number stays ([dedup.Endings]).
 
 // pastsMax bounds the pasts, at some 250 B each.
+// If so many other origins end before a node learns of an origin's last broadcast, its loss is not reported.
 const pastsMax = 4096
 
 // retire moves an origin from the index to the pasts.

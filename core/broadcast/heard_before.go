@@ -13,6 +13,9 @@ import (
 // acts as a member that was away, and not as a new one, which ignores all earlier broadcasts: it
 // gets those that others still keep, reports the rest as missed, and delivers none twice.
 //
+// A crash loses the messages that subscribers have not read. Reporting how many would take a disk write for each
+// message.
+//
 // The list is a [wire.Heard]. If it has the flag Baseline, it includes ended epochs and those of
 // this node, and the floor of an entry is how many broadcasts are still to be reported as missed.
 // Earlier releases write it without these, and read only the first entry of each member.

@@ -16,6 +16,8 @@ import (
 //
 // Slow members must not hold back the others. So a message is owed only if it has lately met an overload, only
 // for pacing.SlowTimes as long as many members lag, and not to a peer behind a narrow link of its own.
+// The price is that a large burst leaves the link partly idle while the last members catch up. In return, moderately
+// slow members get the whole burst.
 func (w *window) owe(now member.Time, l *link, b *broadcast) {
 	if w.cfg.Batched || !w.isOwn(b) || l.isNarrow(now) {
 		return

@@ -17,6 +17,7 @@ import (
 // turns sends the messages of this node while its congestion window is smaller than a datagram. One message in each
 // datagram would leave much of a full link to headers and acks, and a full datagram to each peer at once would overflow its
 // queue. So publishers fill one datagram and wait, the links pool their windows, and they take turns to send it.
+// Acks set the pace, because a rate that is derived from the round trip oscillates.
 type turns struct {
 	*common
 	links    *links

@@ -1,9 +1,14 @@
 // Package udp is the transport of ordinary networks: UDP for datagrams, TCP
 // for streams, on one port number.
 //
-// One system call moves one datagram. Batched calls and segmentation offload
-// were measured and left out; docs/internals/design/broadcast.md has the
-// reasons. Sending and receiving allocate nothing.
+// One system call moves one datagram. Sending and receiving allocate nothing.
+//
+// Batched calls (sendmmsg, recvmmsg) save only a quarter of the cost of sending,
+// since most of the kernel's work is per packet, and a node seldom sends more
+// than ten packets at a time. On loopback, neither they nor segmentation offload
+// raise a cluster's throughput; real network cards were not measured. They would
+// also need more buffers and separate code for Linux, and would bypass programs
+// that embed [Transport] and override Send.
 package udp
 
 import (

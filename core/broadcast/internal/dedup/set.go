@@ -18,6 +18,9 @@ import (
 // The bitmap moves with the base and ends at most [AheadMax] numbers after it, so memory does not grow with the number
 // of messages. The base advances only when the caller says so, since each step may release an ordered message.
 // The zero value is an empty set.
+//
+// Origins number their broadcasts consecutively, so the set is both small and exact, which a Bloom filter would not
+// be. The numbers begin at 1 and not at random, because receivers would report all lower numbers as missed.
 type Set struct {
 	// base is the number up to which every broadcast has come or was given up. Broadcast base+1 has
 	// not.

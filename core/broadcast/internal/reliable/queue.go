@@ -60,6 +60,7 @@ func (q *Queue[T]) Oldest() *Entry[T] { return q.At(q.first) }
 func (q *Queue[T]) NextToSend() wire.Number { return q.unsent }
 
 // At returns the entry with a number, which must be in the queue.
+// Entries move when the queue grows, so look an entry up again after any call that can add one.
 func (q *Queue[T]) At(n wire.Number) *Entry[T] { return &q.entries[int(n)&(len(q.entries)-1)] }
 
 // Find returns the entry with a number if it was sent and is not closed; otherwise nil.
