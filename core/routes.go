@@ -15,6 +15,9 @@ func (m *Machine) BrokenPaths() []route.Broken { return m.routes.Broken() }
 // An idle node needs no stream, so it would not notice that none works. It knocks at one member after the
 // other, in every knockPeriods-th period. All do so in the same period, so each is reached once. Every
 // wholeKnocks-th time it opens a stream.
+//
+// Testing all paths continuously would be expensive: one large ping every 30 s would add a quarter to an idle node's
+// traffic.
 const (
 	knockPeriods = 19
 	wholeKnocks  = 61

@@ -161,6 +161,7 @@ func (c *controller) earn(now member.Time) {
 
 // Repaired notes that a pull has brought a message. That pays for the next pull, unless the node is congested and
 // responses are late.
+// Otherwise repairs would keep the queue of a saturated link full.
 func (c Budget) Repaired(now member.Time) {
 	switch state := c.state(now); {
 	case state < Delayed:

@@ -3,7 +3,7 @@
 // Retransmissions, pulls, extra pings and new connections make a node fast when a packet is lost. When the packets
 // only wait in a queue, the same work makes the queue longer, and can keep it full after its cause is gone. All parts
 // of a node therefore report their measurements to one [Control], and ask it before they add work.
-// docs/internals/design/congestion.md explains the design and its terms.
+// docs/internals/design.md explains the design.
 //
 // # Invariants
 //
@@ -86,4 +86,24 @@
 //	throttle.go  Throttle  how much a sender may have in flight; room.go has the result for Broadcast
 //	drains.go    Drains    whether this node takes part in a drain
 //	scouts.go    Scouts    when a silent peer gets a scout, and what the response proves
+//
+// # Changing the controller
+//
+// Edit an estimator to change how something is detected, a policy to change how strong or how long a reaction is, and
+// this package to change what follows from a finding. To follow a round trip, read measure in sampler.go, and then
+// onStandingQueue in reactions.go. To follow a deficit, read OnAcked in traffic.go, and then onDeficit.
+//
+//   - Slack in internal/estimate/common.go also determines how often the window can shrink.
+//   - A change to peerSet must still let a cluster of two nodes detect a queue.
+//   - A change to the prices in budget.go must leave the last tokens to repairs.
+//   - The full window is smallWindow in core/broadcast/lane.go. The controller only decides which part a sender may use.
+//   - core/broadcast/acks.go decides how often a message is retransmitted, and losses.go can postpone or refuse that.
+//
+// A new reaction to a late response, anywhere in the core, must call [Budget.Spend] first, and the protocol must
+// converge if that refuses. Use [Peers.Timeout] and [Backoff] instead of another estimator. A package that needs several
+// handles lists their operations in an interface named Congestion, which core/control.go implements.
+//
+// control_test.go feeds samples to a whole controller, and core/testdata/32-overload.txt shows the packets. A rule that
+// detects overload sooner often misjudges a harmless delay, so test both in package sim, with overload_test.go,
+// goodput_test.go and crosstraffic_test.go. Then check the cost table.
 package congestion

@@ -11,6 +11,8 @@ import (
 // only waits in a queue would lengthen that queue.
 //
 // Every retransmission is charged to the budget, and a peer that stays silent gets only one in each round.
+// Stopping after the first few losses would relieve the link, but would hide the deficit that throttles new messages.
+// Sending a copy before an ack could arrive would multiply the traffic.
 type Losses struct{ *controller }
 
 // Premature reports whether it is too early to consider a datagram lost, although its timeout has passed. While no

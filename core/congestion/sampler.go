@@ -57,6 +57,8 @@ func (c Sampler) noteResponse(now member.Time, id member.NodeID, sent member.Tim
 	return p
 }
 
+// measure passes a round trip to the estimators. A late response counts even if another peer's response has overtaken
+// it. In a cluster with two sites, local peers respond promptly while the link between the sites is full.
 func (c Sampler) measure(now member.Time, s estimate.Sample) {
 	sent := now.Add(-s.Took)
 	overtaken := c.arrivals.LastAnswered() > sent

@@ -1,6 +1,8 @@
 // Package route sends a payload over whichever lane works to a peer. The other parts of the core
 // choose a lane by the size and the purpose of a payload, and need not know that it is broken.
 //
+// A member stays alive as long as some ping reaches it. Without this package it could look healthy and get no updates.
+//
 // A lane counts as working when a ping on it was answered on it. Pings and acks therefore never
 // change their lane. A lane is tested when there is a sign of trouble, and a stream also while it
 // is in use, since it may hang without an error.

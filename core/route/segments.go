@@ -9,6 +9,10 @@ import (
 
 // A path that loses large packets stalls TCP, and frames then take a tunnel. Without UDP there is none, and a stall would show only
 // when the peer is nearly declared dead. So a connection that stands in for datagrams has packets of their size from its start.
+//
+// Other connections keep full segments, which are faster, and do not hide a fault that affects other programs too.
+// One lost ping can open a connection with small segments on a healthy path. Until it closes, it needs a fifth more
+// packets, or seven times as many where there are jumbo frames.
 
 // timedOutFor outlasts the pause between two attempts to join.
 const timedOutFor = 5 * time.Minute

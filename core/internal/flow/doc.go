@@ -23,5 +23,12 @@
 // The size of a batch follows the speed of the link, so that the queue of the link stays short and
 // probes are not late.
 //
+// A large value usually crosses a very slow link twice, because the receiver asks for another copy before the
+// transfer is known to be slow. Waiting longer would delay repairs on every network.
+//
+// A second source rarely helps, because the receiver's link is usually the bottleneck. A sliding window would save
+// the idle round trip, but would have to track the writes in flight. KV data and members are separate transfers, so
+// that health updates do not wait behind a large store.
+//
 // Members that do not know these messages get their answers without them.
 package flow

@@ -10,7 +10,7 @@ import (
 
 // A link that both ends have agreed to keep rests when it would otherwise be closed as idle. It may break unnoticed
 // then, as when the peer's host restarts. So no frame is written to it before the peer has answered a signal. Without
-// an answer the frames move to a new link.
+// an answer the frames move to a new link. The simulator does not model the delay of that test.
 //
 // The callers of all methods in this file hold the pool's lock.
 

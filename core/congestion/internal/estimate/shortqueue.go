@@ -42,6 +42,10 @@ func (q *ShortQueue) Steady() bool { return 3*q.least >= 2*max(q.usual, q.lastin
 
 // IsJitter reports whether the waits are more likely the jitter of a route than a full queue: they vary widely, and
 // the route itself takes at least a quarter of the mean round trip.
+//
+// Slowing down would not show the difference, because other senders take the freed capacity. The guess is wrong in
+// two known cases. A route that grows by a steady 10 to 100 ms and loses 40 % each way looks saturated, until its
+// round trip is learned. The saturation of a link that buffers only one or two packets can go unnoticed.
 func (q *ShortQueue) IsJitter(mean time.Duration) bool { return !q.Steady() && 4*q.usual < 3*mean }
 
 // Longest returns how long the queue gets when several nodes send at once, or 0 if responses usually do not wait.

@@ -12,6 +12,7 @@ import (
 //
 // A distant peer does not stall, since it is compared with its own shortest round trip. A wait that other peers have
 // shared is no stall either, and a single stall, however long, never counts as repeated.
+// A member that is paused for over a quarter of the time counts as slow, because such pauses look like a CPU quota.
 type Stalls struct {
 	period    time.Duration
 	typical   time.Duration // a third of all round trips stay below it

@@ -12,6 +12,7 @@ import (
 //
 // There are two such exceptions, and neither can be saved up for more than one question. Broadcasts that have arrived
 // give credit, and a refused question gets a turn at a fixed pace. The zero value has neither credit nor a turn.
+// Without that pace, the traffic would be quadratic when all members write.
 type Questions struct {
 	credit int          // bytes of broadcasts that have arrived, and have paid for no question yet
 	turn   effect.Timer // stopped while questions are paid for
