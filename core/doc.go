@@ -8,6 +8,10 @@
 // So nothing in it may depend on a clock, on the order of a map, on floating
 // point or on a random generator of its own.
 //
+// The machines are called in one step, and are not actors with mailboxes, so their states agree after every step.
+// Tests run this code and not a model of it, because a model cannot find bugs in the implementation; test/model only
+// complements them.
+//
 //	       Receive, Tick, commands
 //	                 │
 //	┌────────────────▼────────────────┐
