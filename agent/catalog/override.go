@@ -43,6 +43,8 @@ func (s *overrides) OverrideTags(ctx context.Context, node member.NodeID, servic
 			return fmt.Errorf("%w: member %s has no service %q", ErrInvalid, node.Short(), serviceID)
 		}
 		request, err := services.OverrideFor(v.Services[at], tags)
+		// A stale copy may show the tags although they have changed since. An error would break the jobs that
+		// set the same tags regularly, so the HTTP response only warns that the agent is stale.
 		if err != nil || slices.Equal(v.Services[at].Tags, tags) {
 			return err
 		}

@@ -69,6 +69,7 @@ func (r *Runner) tlsDialer(d *catalog.Definition) *tlsfiles.Dialer {
 }
 
 // askTCP passes if a connection can be opened, and secured if that is asked for.
+// In TLS 1.3 a server rejects a client certificate only after the handshake, so the check passes even then.
 func (r *Runner) askTCP(ctx context.Context, d *catalog.Definition) result {
 	if d.TCPUseTLS {
 		conn, err := r.tlsDialer(d).Connect(ctx, d.TCP)

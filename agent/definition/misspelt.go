@@ -17,6 +17,10 @@ import (
 // pass unchecked. So in a file, a check that is always critical stands in for the hidden check of a service.
 //
 // A strict reader also adds a stand-in for a check of the node, refuses such a request, and recognizes a check under any key.
+//
+// A misspelled key is not read as if it were correct, and neither is a file name such as WEB.JSON. Consul accepts
+// neither, and during a migration both programs must find the same definitions in one directory. Services that ran
+// before an upgrade are not exempt, because an agent without a data directory cannot tell them from new ones.
 
 // misspeltChecks returns the unknown fields of an object that seem to hide a check.
 func misspeltChecks(o *object) (found []field) {

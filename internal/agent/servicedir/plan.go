@@ -5,6 +5,12 @@
 // takes the last state from what the catalog saves, so a start and a reload agree.
 //
 // In a strict plan no check is lost: a new service waits for the end of the mistake, and a check whose ID is taken gets another.
+// That is not the default, because it could take working services out of discovery during an upgrade.
+//
+// An unreadable check does not affect the services that are already running. Nothing says which of them it belongs to,
+// so one typo would disable all services of the host. Any broken file is assumed to hide a check: searching its text
+// for "check" would treat a service named "checkout" differently from one named "payment". The directory is not
+// rejected as a whole, since a check for a service that registers later over HTTP would then block all files.
 package servicedir
 
 import (

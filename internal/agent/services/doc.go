@@ -7,6 +7,12 @@
 //
 // Begin with verdict.go: it decides whether an instance is offered to clients.
 //
+// # Invariants
+//
+//   - Only an agent itself can publish its services and the results of their checks.
+//   - A reader never sees a new service without its checks.
+//   - A last resort is never returned while its service has a usable instance.
+//
 // # Parts
 //
 // A part uses only parts that are above it in this list, and its first fields name them:

@@ -140,6 +140,7 @@ func (s *members) onMember(c Cluster, id member.NodeID) *host {
 
 // reachOf says whether clients can be sent to a member. Flapping plays no part: a member that is alive
 // again is offered at once.
+// Damping pays off for a hash ring, where each change moves keys, but updating a list of addresses is cheap.
 func reachOf(m *view.Member) reach {
 	switch {
 	case m.Self, m.Live() && !m.Unreachable && !m.MetaOverdue:

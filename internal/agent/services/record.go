@@ -15,6 +15,10 @@ import (
 // A node publishes its services in its metadata. A key holds a bucket: all services whose IDs have
 // the same hash, so that thousands of them need few keys, and a change sends little.
 // Results of checks are in keys of their own, since they change far more often.
+//
+// Results are metadata and not messages, because a member that missed a message would need another mechanism to repair
+// its status. Readers verify the signature although that delays each change, since any member could otherwise forge the
+// services of another host.
 const (
 	// Prefix begins the keys of the catalogue in the metadata of a node.
 	Prefix = "hearsay/"

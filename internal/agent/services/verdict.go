@@ -5,6 +5,12 @@ import "time"
 // One rule says which instances clients get: an instance is usable if it is reachable and passes or warns, and
 // doubtful ones are a last resort. That keeps an answer from becoming empty. It never stands beside a usable instance.
 // A suspect is the weakest doubt, so it takes effect only while it spares half of the service.
+//
+// Whether a service has a usable instance is decided before a request's filter is applied. Otherwise a client that asks
+// for its own zone would get that zone's dead instances, and would not fail over to another zone.
+//
+// A suspicion counts only once other members have confirmed it, because healthy members are briefly suspected whenever
+// a partition heals. sim/confirmed_test.go checks that under packet loss and in partitions.
 
 // LastResortMax is for how long an instance may be a last resort. It outlasts the restart of a switch
 // or of a database that all checks depend on.
@@ -17,6 +23,8 @@ const (
 	KeepMeta = "hearsay-keep"
 	// GuardMeta, if "true", makes an instance a last resort after its checks have failed. "false"
 	// forbids that, whatever [Config.Guard] says.
+	// The guard is off by default, because some checks fail on purpose, as on the replicas of a database. The agent that
+	// runs a check publishes whether it qualifies, so that agents that start later reach the same verdict.
 	GuardMeta = "hearsay-guard"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/sim/check"
 )
 
-// lastResortMax is what docs/reference/services.md promises.
+// lastResortMax is what docs/discovery.md promises.
 const lastResortMax = 10 * time.Minute
 
 // Shown is an instance as the answer of an agent shows it.

@@ -70,7 +70,7 @@ func (a *agent) held() string {
 }
 
 // When a quarter of all members are lost at once, clients on each side of the cut get the instances of their
-// own side, although the agents hold the members of the other (see docs/reference/services.md). After the cut they learn of all changes on the other side. If only one
+// own side, although the agents hold the members of the other (see docs/discovery.md). After the cut they learn of all changes on the other side. If only one
 // host of six is lost, the others declare it dead.
 func TestClientsOnBothSidesOfACut(t *testing.T) {
 	lab, err := netlab.New(t, 6)
