@@ -6,6 +6,7 @@
 //
 // agent.go reads the catalogue, resources.go converts it to the types of Envoy, feed.go keeps the
 // result, and server.go answers proxies.
+// It is a separate program, because Envoy's libraries would add ten modules to the agent.
 package main
 
 import (

@@ -13,7 +13,7 @@ import (
 )
 
 func TestDocumentedUpstreamHasEveryKindOfAddress(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/proxies.md")
+	page, err := os.ReadFile("../../../docs/dns.md")
 	must(t, err)
 	template := filepath.Join(t.TempDir(), "upstream.tpl")
 	must(t, os.WriteFile(template, regexp.MustCompile(`(?ms)^upstream web \{.*?^\}`).Find(page), 0o600))
