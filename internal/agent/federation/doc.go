@@ -11,4 +11,10 @@
 //
 // settings.go reads the settings, and says what a link allows. directory.go follows which members are
 // gateways and how their links are. catalog.go reads services and nodes, for DNS and for stored queries.
+//
+// The heartbeats bound the age of a response, because an open blocking query does not prove that the other side is
+// still reachable. A request for an unreachable datacenter fails, and never returns an empty list.
+//
+// The gateways do not form a gossip cluster, since all regions would then share one key. The datacenter that owns the
+// data applies the ACLs, because it would otherwise have to send unfiltered data and trust the requester.
 package federation

@@ -1,5 +1,5 @@
 // Package watch keeps responses of other datacenters current. It is a state machine without I/O: it is
-// told the time, and its driver makes the calls. docs/internals/design/services.md has the design.
+// told the time, and its driver makes the calls. docs/internals/design.md has the design.
 //
 // A [Table] runs in each agent, and once more in each gateway. Its readers are clients or agents. Its
 // calls go to the next stage, which is a gateway. Each distinct read has one [Watch]:

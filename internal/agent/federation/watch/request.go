@@ -35,6 +35,7 @@ type Request struct {
 }
 
 // Lane is a class of requests. Those of one never wait for those of the other.
+// Each lane of a link has its own connection, so that heartbeats and failover do not wait behind bulk data.
 type Lane uint8
 
 // The lanes.
