@@ -1,8 +1,9 @@
 // Package locks keeps Consul's sessions, and the keys below some prefixes, in etcd. These keys support what gossip
-// cannot provide: locks, check-and-set and transactions. docs/internals/design/locks.md explains the design.
+// cannot provide: locks, check-and-set and transactions. docs/internals/design.md explains the design.
 //
 // The package keeps these invariants:
 //
+//   - A key is in one store, chosen by its prefix. A list may merge both stores, but no transaction or deletion spans them.
 //   - Every result comes from a linearizable read, or from a commit whose conditions cover all that the result depends on.
 //   - A commit that etcd may have applied is never sent again. Its outcome is reported as [ErrUnknown].
 //   - A session ends only when its lease expires, a client destroys it, or one of its checks fails.

@@ -120,6 +120,7 @@ func (n *snapshot) isLong() bool {
 
 // load returns a snapshot in which no key is held by an expired session. Whoever reads such a key frees it, so no
 // agent has to search for them.
+// A search in the background would make every agent watch etcd, even an agent that has no clients of locks.
 func (s *Store) load(ctx context.Context, spans ...span) (*snapshot, error) {
 	for {
 		n, err := s.read(ctx, spans...)

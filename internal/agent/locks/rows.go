@@ -10,6 +10,8 @@ import (
 
 // format is the version of the rows. Agents of different releases share them, so a change that an older agent would
 // misread needs a new version.
+// Every read includes the format row, and every commit is conditional on it, so an agent that finds another version
+// changes nothing.
 const format = "1"
 
 // The names of rows, relative to the root.
@@ -62,6 +64,7 @@ func spanOf(key string, tree bool) span {
 func lockRow(session, key string) string { return lockRows + session + "/" + key }
 
 // valueHeader is the first line of a value row.
+// It is JSON. The key's ModifyIndex is the revision of the row.
 type valueHeader struct {
 	Flags, LockIndex uint64 `json:",omitempty"`
 	Session          string `json:",omitempty"`

@@ -2,6 +2,10 @@
 
 // Package locks tests sessions and locks while agents and members of etcd fail. Each agent and each member is a
 // process in a network namespace of its own. Run the tests with .ci/run locks-faults.
+//
+// The tests need root. Porcupine checks that each history of operations on a key is linearizable, where a write with an
+// unknown outcome may take effect at any later time, or never. No session expires in those histories. The test with
+// Patroni covers that: it cuts off the primary, which must refuse writes by the time that the replica accepts them.
 package locks
 
 import (
