@@ -147,6 +147,7 @@ func (d *disk) watch() *hang.Watch {
 
 // probeEvery is how often the agent writes to its disk to see that it works. A hang is then listed
 // within 25 s. It is a little less than three looks at the problems, which are not exactly on time.
+// A read would prove nothing, because the page cache would serve it.
 const probeEvery = 14 * time.Second
 
 // probeIfDue begins to probe the disk, if it is time to, or if the last probe has failed.

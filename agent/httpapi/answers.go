@@ -20,11 +20,15 @@ import (
 //
 // A short answer is encoded at once, and so is one that several readers wait for. Otherwise a long one is streamed: each part is
 // encoded when a reader comes to it, and is kept only if there is a second reader. So one export makes no copy of the store.
+//
+// Sharing only between tokens with the same policies would share little: applications rarely have the same policies,
+// even when they see the same services.
 
 // The three sizes shrink under a memory limit; see [memory.CacheSize].
 const (
 	// answersBytes bounds the memory of all encoded answers, whether they are cached or being sent. Beyond it the
 	// oldest parts are dropped, and a reader that still needs one encodes it again. So nobody waits for room.
+	// Disconnecting that reader instead would break clients on slow links.
 	answersBytes = 64 << 20
 	// idleCatalogBytes bounds the answers about the catalog that nobody is reading. Clients repeat such lookups, and
 	// those of 10,000 services with one instance each take 10 MB.

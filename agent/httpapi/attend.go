@@ -24,6 +24,9 @@ const filteredHeader = "X-Consul-Results-Filtered-By-ACLs"
 //
 // When the rights of an open read change, a stream ends, and a blocking query is served again at
 // once. A write goes on unless it has lost the right that it needed.
+//
+// The index does not grow then, as in Consul. There is no index for each token, because clients may pass an entry's
+// ModifyIndex as the index to wait on.
 func (s *Server) attend(next http.Handler) http.Handler {
 	if s.cfg.Tokens == nil && s.cfg.Audit == nil && !s.cfg.RequireToken {
 		return next

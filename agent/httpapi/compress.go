@@ -34,6 +34,7 @@ var compressedLists = []string{
 // compressionAt names the paths whose answers may be compressed. None of them may have the secret of a token, as
 // those about tokens, the definitions of prepared queries and backups do. Whoever can put text beside a secret
 // could guess it from the compressed sizes, which TLS does not hide.
+// It is an allowlist, so that a new endpoint is safe by default.
 func compressionAt(path string) gzipped.Level {
 	below := func(prefix string) bool { return strings.HasPrefix(path, prefix) }
 	switch {

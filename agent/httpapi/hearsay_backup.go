@@ -73,6 +73,7 @@ func (h *backups) backup(w http.ResponseWriter, r *http.Request) error {
 }
 
 // restore makes the shared facts and the records equal to the backup in the body.
+// Unlike the command, it saves no undo file, because the caller could not read a file on the agent's host.
 func (h *backups) restore(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	dryRun, errDry := flagOf(q, "dry-run")

@@ -144,6 +144,11 @@ func seesEvent(c *caller, e *api.Event) bool {
 }
 
 // messages returns the earlier messages that a client asks for, and those from now on.
+//
+// The cursor in ?since= is the timestamp of the client's last message. A clean stop saves the last timestamp of each
+// topic. Without those, as after a crash, or if the clock was set back by more than a second, the client is told that
+// it has lagged. A process ID in the cursor would be simpler, but existing clients send only a timestamp, and expect no
+// report if they have missed nothing.
 func (h *hearsayEvents) messages(ctx context.Context, wanted *choice) (before []hearsay.Message, after iter.Seq[hearsay.Message]) {
 	if !wanted.recent {
 		return nil, h.node.Messages(ctx, wanted.topics...)

@@ -3,6 +3,7 @@
 //
 // Such an operation cannot be cancelled. A [Watch] knows which are under way, so that they can be
 // reported, and lets callers stop waiting for them.
+// The process cannot exit meanwhile, because the kernel does not end it during an uninterruptible system call.
 package hang
 
 import (
@@ -16,6 +17,7 @@ import (
 
 // Limit is how long an operation may take before it counts as hanging. A busy disk needs a few seconds
 // for one sync. Many clients give up after ten, and should have an answer by then.
+// The limit applies to each operation, because saving a large store can take a minute on a healthy disk.
 const Limit = 8 * time.Second
 
 // ErrHung is wrapped by the errors about an operation that has taken longer than [Limit].

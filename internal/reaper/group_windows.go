@@ -15,6 +15,7 @@ import (
 )
 
 // jobs has the job object of each *exec.Cmd that runs in a group.
+// taskkill /T would miss the processes whose parent has already exited.
 var jobs sync.Map
 
 // os/exec closes the handle of the first thread, which ResumeThread would need.

@@ -75,6 +75,8 @@ func (r Rule) Interval() time.Duration {
 //
 // uses4 says that the cluster uses IPv4. An IPv6 address is then a stopgap, as while a DHCP lease is renewed, which
 // some members may not reach. The node leaves it as soon as a new node would choose IPv4.
+// Without uses4 it stays, since a new IPv4 address may belong to a VPN or be a floating address, where the members of
+// an IPv6 cluster cannot reach the node.
 func (r Rule) Again(ctx context.Context, before netip.AddrPort, led, uses4 bool) (addr netip.AddrPort, leads bool) {
 	if uses4 && before.Addr().Is6() {
 		if addr, leads, err := r.Find(ctx, netip.Addr{}); err == nil && leads && addr.Addr().Is4() {

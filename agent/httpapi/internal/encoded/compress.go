@@ -6,6 +6,7 @@ import (
 )
 
 // CompressMin is the size from which a body is compressed. A smaller one is three packets at most.
+// A higher minimum would spare clients little, since decompressing is cheap compared with decoding the JSON.
 const CompressMin = 4 << 10
 
 // ShouldCompress reports whether a whole body is large enough to compress, and safe.

@@ -21,6 +21,9 @@ const PartBytes = 64 << 10
 //
 // If other clients keep the processors busy, one turn takes as long as all of them need. The turnstile then makes up
 // for the turns that it has missed, and lets as many requests pass at once.
+//
+// The turns limit the total throughput of large responses. A fixed pool of goroutines is no alternative, because
+// clients that stop reading could occupy all of it.
 type Turnstile struct {
 	yield   func()        // lets other goroutines go first
 	held    chan struct{} // has an element while a request passes
