@@ -16,7 +16,7 @@ const servicesMax = 100
 
 var (
 	serviceInstances = desc("service_instances", "Instances of a service in the cluster, by status. Last-resort instances and instances on dead members count as critical. "+
-		"Only the 100 least healthy services are reported.", "service", "status")
+		"Only the 100 least healthy services are reported. Anybody who can read metrics can see their names.", "service", "status")
 	serviceTotals = desc("services", "Services in the cluster, by the status of their healthiest instance.", "status")
 )
 

@@ -144,21 +144,21 @@ var (
 	buildInfo   = desc("build_info", "Always 1; the labels identify the build.", "version", "go")
 	clusterInfo = desc("cluster_info", "Always 1; the labels identify the cluster and show whether its traffic is encrypted.", "cluster", "sealed")
 	agentInfo   = desc("agent_info", "Always 1; the labels name the cluster, its datacenter, and this node.", "cluster_id", "dc", "member")
-	culprit     = desc("member_problem", "1 for each member that is down, or is the cause of a broken network path from this node.", "member", "code")
+	culprit     = desc("member_problem", "1 for each member that is down, or is the cause of a broken network path from this node. At most 20 members of each kind are listed.", "member", "code")
 	problem     = desc("problem", "1 while the agent has the problem with this code; hearsay info shows its cause and its remedy.", "code", "severity")
-	dataAge     = desc("data_age_seconds", "Time since this node was last known to be up to date with its peers; 0 while it is current.")
+	dataAge     = desc("data_age_seconds", "Time since this node was last known to be up to date with its peers; 0 while it is current. It is one year until the initial sync has finished.")
 	members     = desc("members", "Members that this node knows, including itself.", "state")
 	replaced    = desc("members_replaced", "Dead members whose name another member has taken.")
 
 	wireSent       = desc("wire_sent_bytes_total", "Bytes sent: encrypted datagrams, and frames before TLS.", "lane")
 	wireReceived   = desc("wire_received_bytes_total", "Bytes received, including refused datagrams.", "lane")
-	packetsDropped = desc("packets_dropped_total", "Packets, frames and messages dropped, including those that slow subscribers lost.", "reason")
+	packetsDropped = desc("packets_dropped_total", "Packets, frames and messages dropped, including those that slow subscribers lost. docs/reference/symptoms.md explains each reason.", "reason")
 
 	probeRTT = desc("probe_rtt_seconds", "Round-trip times of direct probes.")
 	reports  = desc("reports_total", "Request outcomes that applications reported about members; merged reports count once.", "outcome")
 
 	copies         = desc("events_relays_sent_total", "Copies of messages that this node forwarded or retransmitted.", "reason")
-	messageBytes   = desc("events_sent_bytes_total", "Bytes sent for messages before encryption, by purpose.", "part")
+	messageBytes   = desc("events_sent_bytes_total", "Bytes sent for messages before encryption, by purpose. The part eager is forwarded copies, repair is copies fetched after a loss, control is overhead, and direct is unicast.", "part")
 	messageLatency = desc("events_receipt_seconds", "Time for a message sent by this node to reach all members.")
 
 	sharedSpread = desc("shared_facts_spread_seconds", "Time until a KV write made on this node was known to have reached all members.")
@@ -170,13 +170,13 @@ var (
 	tlsLifetime = desc("tls_certificate_lifetime_seconds", "Total validity period of the certificate that expires first in a setting's file.", "setting")
 
 	heldInstances = desc("service_instances_held", "Instances that are offered as a last resort, since no instance of their service is usable.")
-	checks        = desc("checks", "Health checks of this agent, by status.", "status")
+	checks        = desc("checks", "Health checks of this agent, by status. The status maintenance counts the active maintenance modes.", "status")
 	dnsQueries    = desc("dns_queries_total", "DNS queries, by record type.", "type")
 	dnsAnswers    = desc("dns_answers_total", "DNS responses, by response code.", "code")
 	dnsTruncated  = desc("dns_truncated_total", "DNS responses that were truncated to fit into a packet.")
-	dnsRefused    = desc("dns_connections_refused_total", "DNS connections over TCP that were refused because too many were open.")
+	dnsRefused    = desc("dns_connections_refused_total", "DNS connections over TCP that were refused because too many were open. The limit is 256.")
 	ringKeys      = desc("ring_keys", "Gossip encryption keys that the node accepts; more than one during a rotation.")
-	ringKeyAge    = desc("ring_key_age_seconds", "Age of the primary gossip encryption key, as far as this node knows.")
+	ringKeyAge    = desc("ring_key_age_seconds", "Age of the primary gossip encryption key, as far as this node knows. For a cluster's first key, it is the age of ring.key or the time since the agent first saw the key, whichever is greater.")
 
 	stateSaves    = desc("state_saves_total", "Times that the state was saved to the data directory.")
 	stateFailures = desc("state_save_failures_total", "Times that the state could not be saved.")
@@ -200,10 +200,10 @@ func statsOf(s *hearsay.Stats) []stat {
 		{"members_held", float64(s.Held), "Dead members that discovery still lists, since too many failed at once."},
 		{"local_health", float64(s.Health), "Local health score: 0 is healthy, and higher scores lengthen this node's timeouts."},
 		{"overloaded_seconds", c.Overloaded.Seconds(), "Length of the current period in which this node has been overloaded at least half of the time; normally 0."},
-		{"fallbacks_total", float64(c.Fallbacks), "Times that this node fell back to plain gossip because responses from all peers were delayed."},
-		{"packet_wait_seconds", c.Waited.Seconds(), "How long recent datagrams have waited on this host until the node handled them."},
-		{"budget_packets", float64(c.Budget), "Packets left in this node's budget for retransmissions, repairs and new connections."},
-		{"budget_spent_packets_total", float64(c.Spent), "Packets charged to the retransmission budget."},
+		{"fallbacks_total", float64(c.Fallbacks), "Times that this node fell back to plain gossip because responses from all peers were delayed. Overload after a pause of the process is not counted. A few are normal on a busy host."},
+		{"packet_wait_seconds", c.Waited.Seconds(), "How long recent datagrams have waited on this host until the node handled them. On Linux, this includes the time in the socket buffer."},
+		{"budget_packets", float64(c.Budget), "Packets left in this node's budget for retransmissions, repairs and new connections. A full budget is at least 1,024 packets."},
+		{"budget_spent_packets_total", float64(c.Spent), "Packets charged to the retransmission budget. A new connection counts as 20 packets."},
 		{"budget_refused_packets_total", float64(c.Refused), "Packets that were not sent because the retransmission budget was exhausted."},
 		{"hot_rumors", float64(s.HotRumors), "Membership and metadata updates that are still being gossiped."},
 		{"metadata_keys", float64(s.MetaKeys), "Keys in the metadata of all members."},
@@ -233,14 +233,14 @@ func statsOf(s *hearsay.Stats) []stat {
 		{"shared_facts", float64(s.Shared.Keys), "Entries in the KV store."},
 		{"shared_facts_bytes", float64(s.Shared.Bytes), "Total size of the keys and values in the KV store."},
 		{"shared_facts_missing", float64(s.Shared.Missing), "KV writes that other members have, but this node has not received."},
-		{"shared_facts_diverged_total", float64(s.Shared.Divergences), "Times that a peer had the same KV writes but different values; such differences are repaired."},
+		{"shared_facts_diverged_total", float64(s.Shared.Divergences), "Times that a peer had the same KV writes but different values; such differences are repaired. It should stay at 0, since differences that an ended lease or a missed deletion explains are not counted."},
 		{"shared_facts_unspread", float64(s.Shared.Unspread), "KV writes made on this node that may not have reached all members."},
 		{"shared_facts_in_step_seconds", s.Shared.InStep.Seconds(), "Time since this node last had exactly the same KV writes as another member."},
 		{"events_published_total", float64(m.Published), "Messages and queries that this node has sent."},
 		{"events_delivered_total", float64(m.Delivered), "Messages from other members that were delivered to this node."},
 		{"events_duplicate_total", float64(m.Duplicates), "Copies of messages that this node already had."},
 		{"events_repaired_total", float64(m.Repaired), "Messages that this node had to fetch after a loss."},
-		{"events_missed_total", float64(m.Missed), "Messages that this node has missed permanently, because no member retains them any more."},
+		{"events_missed_total", float64(m.Missed), "Messages that this node has missed permanently, because no member retains them any more. This includes messages that were unread when the node last stopped."},
 		{"events_to_members_sent_total", float64(m.DirectSent), "Unicast messages sent, counted once per recipient."},
 		{"events_to_members_received_total", float64(m.DirectReceived), "Unicast messages received."},
 		{"events_to_members_failed_total", float64(m.DirectFailed), "Unicast messages that were refused, or whose recipient left or died before delivery."},

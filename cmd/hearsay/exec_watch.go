@@ -18,7 +18,7 @@ import (
 
 // onChange holds the flags of the commands that can run a program for each change.
 type onChange struct {
-	Exec        string        `placeholder:"COMMAND" help:"Run a program immediately and after each change, until interrupted. The program receives the current state on standard input, in the JSON format of Consul's watches. To use a shell, write sh -c '…'."`
+	Exec        string        `placeholder:"COMMAND" help:"Run a program immediately and after each change, until interrupted. The program receives the current state on standard input, in the JSON format of Consul's watches. To use a shell, write sh -c '…'. Quotes work as in sh, also on Windows, where a path with a double backslash needs single quotes."`
 	ExecTimeout time.Duration `placeholder:"TIME" help:"Stop the --exec program if it runs for longer than this (default: no limit)."`
 }
 

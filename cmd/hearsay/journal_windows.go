@@ -15,6 +15,8 @@ const (
 )
 
 // eventLog takes the place of systemd's journal for a service. Each write is one event of the log "Application".
+// A log file would need rotation, and a safe location before the agent has read its settings. Only the stack trace
+// of a crash goes to a file, because the Go runtime cannot write it anywhere else.
 type eventLog struct{ log *eventlog.Log }
 
 // isJournal reports whether w wants a [priority] before each line.

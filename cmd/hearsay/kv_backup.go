@@ -223,6 +223,7 @@ func (c *kvRestoreCmd) checkCluster(t *terminal) error {
 	return err
 }
 
+// warnOfOrigin only warns, because a prompt for confirmation would block scripts that run in a terminal.
 func warnOfOrigin(t *terminal, r *api.RestoreReport) {
 	if r.OtherCluster != "" {
 		t.warn("the backup is that of another cluster, " + r.OtherCluster)

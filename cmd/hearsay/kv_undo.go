@@ -237,7 +237,8 @@ func (c *kvRestoreCmd) finishUndo(t *terminal, u undo, r *api.RestoreReport, err
 	return path
 }
 
-// printUndo prints the command that reverses this restore, and what it needs that cannot be printed.
+// printUndo prints the command that reverses this restore, and what it needs that cannot be printed, such as a token.
+// With --cluster, that command fails against another cluster.
 func (c *kvRestoreCmd) printUndo(t *terminal, u undo, r *api.RestoreReport) {
 	revokes := func(change api.RestoreChange) bool {
 		return change.Action == "create" && strings.HasPrefix(string(change.Key), records.ACL.Name+"/"+acl.RevokedKey)

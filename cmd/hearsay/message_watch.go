@@ -22,7 +22,7 @@ type messageWatchCmd struct {
 	Names       []string      `arg:"" optional:"" name:"topic" help:"Print only messages with these topics."`
 	Members     bool          `help:"Also print members that join, leave, fail or change."`
 	ChangesOnly bool          `help:"With --members and --exec, do not run the program for members that are already present when the watch starts."`
-	Exec        string        `placeholder:"COMMAND" help:"Run a program for each message, one at a time, with the payload on standard input. To use a shell, write sh -c '…'."`
+	Exec        string        `placeholder:"COMMAND" help:"Run a program for each message, one at a time, with the payload on standard input. To use a shell, write sh -c '…'. Quotes work as in sh, also on Windows, where a path with a double backslash needs single quotes."`
 	ExecTimeout time.Duration `placeholder:"TIME" help:"Stop the --exec program if it runs for longer than this (default: no limit)."`
 	Count       int           `placeholder:"N" help:"Stop after N messages."`
 	JSON        bool          `name:"json" help:"Print one JSON object per line."`
@@ -34,7 +34,11 @@ type messageWatchCmd struct {
 func (messageWatchCmd) Help() string {
 	return "The --exec command is split at unquoted spaces, and runs without a shell. " +
 		"The environment variable HEARSAY_EVENT holds the event type (user, member-join, member-leave, member-failed or member-update), and HEARSAY_EVENT_NAME holds the topic or the member's name. " +
+		"HEARSAY_EVENT_ID holds the ID of the message or member, HEARSAY_EVENT_TIME the time at which the event reached this agent, and HEARSAY_EVENT_ORIGIN the sender of a message. " +
+		"For a member, standard input has one line with its name, address, role and tags, separated by tabs. " +
 		"The program also receives the information that Serf passes to its event handlers.\n\n" +
+		"Serf's variables are SERF_EVENT, SERF_USER_EVENT, SERF_SELF_NAME, SERF_SELF_ROLE and SERF_TAG_*, but not SERF_USER_LTIME. " +
+		"The agent's name and tags are those at the start of the watch.\n\n" +
 		"With --members, the program first receives a member-join event for each live member, unless you pass --count or --changes-only. " +
 		"If the program fails, the failure is reported and the event is not retried."
 }

@@ -31,7 +31,14 @@ func TestReferenceOfSettingsIsCurrent(t *testing.T) {
 	for _, f := range agentFlags(t) {
 		rows.WriteString(settingRow(f, comments[settings[f.Name].Field.Name]))
 	}
-	wantPage(t, path, before+head+rows.String()+"\n"+after)
+	want := before + head + rows.String() + "\n" + after
+	if os.Getenv("UPDATE_SCRIPTS") != "" {
+		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if string(page) != want {
+		t.Errorf("%s is out of date; run: UPDATE_SCRIPTS=1 go test ./cmd/hearsay -run Reference", path)
+	}
 }
 
 // commentsOfSettings returns the comment of each field of [setting.Values], as one line.

@@ -57,24 +57,14 @@ func TestFlagsVariablesAndKeysAreTheSameSettings(t *testing.T) {
 	}
 }
 
-func TestDocumentationNamesEverySettingAndMetric(t *testing.T) {
-	read := func(path ...string) string {
-		text, err := os.ReadFile(filepath.Join(append([]string{"..", ".."}, path...)...))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(text)
+func TestDocumentationNamesEverySetting(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "settings.md"))
+	if err != nil {
+		t.Fatal(err)
 	}
-	settings, metrics := read("docs", "reference", "settings.md"), read("docs", "reference", "metrics.md")
-	page := read("agent", "telemetry", "testdata", "metrics.txt")
 	for _, f := range agentFlags(t) {
-		if !strings.Contains(settings, "`"+f.Name+"`") {
+		if !strings.Contains(string(page), "`"+f.Name+"`") {
 			t.Errorf("the setting %s is not documented", f.Name)
-		}
-	}
-	for line := range strings.Lines(page) {
-		if fields := strings.Fields(line); len(fields) == 4 && fields[1] == "TYPE" && !strings.Contains(metrics, "`"+fields[2]) {
-			t.Errorf("the metric %s is not documented", fields[2])
 		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 // also [exitUsage], after which the unit does not restart the agent.
 //
 // A core dump would hold keys and tokens. RLIMIT_CORE does not prevent one if the kernel pipes dumps
-// to a program, as it does on most distributions, so the process is made undumpable.
+// to a program, as it does on most distributions, so the process is made undumpable. Only root can then attach a debugger.
 func abortOnCrash() error {
 	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
 		return fmt.Errorf("turn off core dumps: %w", err)

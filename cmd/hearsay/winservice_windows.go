@@ -86,6 +86,7 @@ func (s windowsService) Execute(args []string, requests <-chan svc.ChangeRequest
 		case <-started:
 			started = nil
 			// PreShutdown comes while the network still works, so the agent can leave.
+			// Windows may still end the process before a long leave-timeout has passed.
 			status = svc.Status{State: svc.Running, Accepts: svc.AcceptStop | svc.AcceptPreShutdown | svc.AcceptParamChange}
 		case request := <-requests:
 			switch request.Cmd {

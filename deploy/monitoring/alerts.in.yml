@@ -1,5 +1,6 @@
 # The source of alerts.yml, in which a rule may use the recording rules before it by their names. Prometheus can load
-# it as it is, and vmalert cannot. After a change, run:
+# it as it is, and vmalert cannot. It needs less CPU time than alerts.yml, which repeats the expressions of those rules.
+# After a change, run:
 # cd deploy && go test ./monitoring -run Generated -update
 #
 # Do not write "A > 1 or on (…) B": VictoriaMetrics gives the result the labels of A even if the comparison fails.

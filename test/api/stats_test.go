@@ -41,15 +41,15 @@ func TestEveryReasonIsListedOnce(t *testing.T) {
 	})
 }
 
-// docs/reference/metrics.md says of each reason what it means and what to do.
+// docs/reference/symptoms.md says of each reason what it means and what to do.
 func TestEveryReasonIsExplained(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/metrics.md")
+	page, err := os.ReadFile("../../docs/reference/symptoms.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, found := strings.Cut(string(page), "## Reasons of drops")
 	if !found {
-		t.Fatal("docs/reference/metrics.md has no list of reasons")
+		t.Fatal("docs/reference/symptoms.md has no list of reasons")
 	}
 	section, _, _ = strings.Cut(section, "\n## ")
 	var explained, reasons []string

@@ -3,6 +3,10 @@
 // The agent that is asked draws a sample of the members. Each agent in the sample tries
 // its path to each other one, and its own disk (examine.go, disk.go). The other files make findings
 // of the results, without I/O. seeds.go serves a host that is no member, too.
+//
+// Trials go only to members, configured seeds and the configured etcd, so that a client cannot make agents contact
+// an arbitrary address. Seed commands are not run. Service files are not tested, because an agent reports a broken file as
+// a problem by itself. Programs that embed a node respond to trials, but make none.
 package doctor
 
 import (

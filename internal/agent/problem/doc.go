@@ -1,5 +1,6 @@
 // Package problem decides what is wrong with an agent. Its list is what the HTTP interface, the log,
-// the metrics and the dashboard show.
+// the metrics and the dashboard show. If each of them judged the agent's health by itself, they would disagree.
+// Problems do not affect readiness, because an agent should keep serving during a fault.
 //
 //	Sight ── rules ──> findings ── List ──> problems ── Encode ──> metadata for the other members
 //

@@ -67,6 +67,7 @@ var Kinds = []Kind{
 	{Code: api.ProblemTCPBlocked, Severity: warning, patience: brief, rule: brokenPaths(view.PathNoTCP, "TCP does not get through to or from ")},
 	{Code: api.ProblemLargePacketsLost, Severity: warning, patience: brief, rule: brokenPaths(view.PathNoLargePackets, "large packets are lost to or from ")},
 	{Code: api.ProblemAddressUnreachable, Severity: warning, patience: startup, rule: addressUnreachable},
+	// Only a warning: a seed that resolves to the agent alone may mean a split cluster, or may just be redundant.
 	{Code: api.FindingSeedUnusable, Severity: warning, patience: startup, rule: func(s *Sight) finding { return finding{cause: s.SeedProblem} }},
 	{Code: api.ProblemMembersMissing, Severity: warning, patience: brief, common: true, rule: membersMissing},
 	{Code: api.ProblemMembersDead, Severity: warning, patience: 5 * time.Minute, common: true, rule: membersDead},

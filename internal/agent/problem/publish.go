@@ -26,6 +26,9 @@ import (
 //	> tcp 0123456789abcdef0123456789abcdef
 //
 // The first byte is not valid UTF-8, so no release shows the value among the metadata of a node in the catalog.
+//
+// Problems are published, and not collected with a query, because an agent with a network problem is the least likely
+// to respond. Other members relay its metadata.
 const Key = "hearsay/problems"
 
 const (

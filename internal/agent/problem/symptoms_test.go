@@ -160,13 +160,13 @@ func TestEachWarningIsAProblemUnlessItIsNoLastingFault(t *testing.T) {
 	}
 }
 
-const introduction = `<!-- Generated from internal/agent/problem/symptoms.txt. -->
+const introduction = `<!-- Generated from internal/agent/problem/symptoms.txt, except for the last section. -->
 # Symptoms
 
 This page lists every problem, alert and warning that hearsay can report. Search it for the text that you see:
 
-* A **code** in bold identifies a [problem](../troubleshooting.md#problems) that an agent reports. The parentheses give its severity, and how long the fault must last before it is reported. Codes marked "doctor" are reported only by ['hearsay doctor'](doctor.md).
-* A name that starts with 'Hearsay' is a Prometheus [alert](../monitoring.md#metrics-and-alerts). For 'HearsayProblem', and for the log line "problem began", look up the value of the 'code' label or field.
+* A **code** in bold identifies a [problem](../troubleshooting.md#look-at-a-cluster) that an agent reports. The parentheses give its severity, and how long the fault must last before it is reported. Codes marked "doctor" are reported only by ['hearsay doctor'](../troubleshooting.md#hearsay-doctor).
+* A name that starts with 'Hearsay' is a Prometheus [alert](../troubleshooting.md#metrics-and-alerts). For 'HearsayProblem', and for the log line "problem began", look up the value of the 'code' label or field.
 * Text in quotes is the beginning of a warning in the log. Names such as 'err', 'reason' and 'from' refer to fields of that log line.
 `
 
@@ -215,12 +215,19 @@ func TestSymptomsAreInTheManual(t *testing.T) {
 		fmt.Fprintf(&page, "| %s | %s |\n", strings.Join(s.signs(), ", "), strings.Join(advice, " "))
 	}
 	path := filepath.Join(root, "docs", "reference", "symptoms.md")
+	kept, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	// The last section is written by hand. TestEveryReasonIsExplained in test/api checks it.
+	const lastHeading = "\n## Reasons of drops\n"
+	_, reasons, _ := strings.Cut(string(kept), lastHeading)
+	page.WriteString(lastHeading + reasons)
 	if *rewrite {
 		if err := os.WriteFile(path, []byte(page.String()), 0o644); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if kept, err := os.ReadFile(path); err != nil || string(kept) != page.String() {
-		t.Errorf("%s is outdated, %v: go test ./internal/agent/problem -run Symptoms -rewrite", path, err)
+	} else if string(kept) != page.String() {
+		t.Errorf("%s is outdated: go test ./internal/agent/problem -run Symptoms -rewrite", path)
 	}
 }

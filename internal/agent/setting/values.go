@@ -19,7 +19,7 @@ type Values struct {
 	Advertise string `name:"advertise" placeholder:"HOST[:PORT]" check:"node-address" config:"-" help:"Address at which other members reach the node, if it differs from --bind."`
 
 	// seed nodes to join, each as `host:port`, `host`, `srv:NAME` for a DNS SRV record, or
-	// [`exec:COMMAND`](../agent.md#seeds-from-a-command)
+	// [`exec:COMMAND`](startup.md#seeds)
 	Join []string `name:"join" placeholder:"HOST:PORT" sep:"none" check:"seed" config:"-" is:"reloaded" help:"Seed nodes to join, as host:port, host, srv:NAME, or exec:COMMAND for a command that prints addresses. The agent retries until a seed responds."`
 
 	// type of network between the members, which determines all protocol timeouts: `lan`, `wan` or `local`
@@ -47,7 +47,8 @@ type Values struct {
 	// Default: ${default_max_message_size}
 	MaxMessageSize uint32 `name:"max-message-size" aliases:"max-event-size" placeholder:"BYTES" help:"Maximum size of a message's payload (default ${default_max_message_size})."`
 
-	// directory with `ring.key`, the gossip encryption key: see [Keys](membership.md#key-files)
+	// directory with `ring.key`, the gossip encryption key. The agent refuses a [key
+	// file](../keys.md#keys-from-files) that other users can read
 	Secret string `name:"secret" placeholder:"DIR" config:"SecretDir" help:"Directory containing ring.key, the gossip encryption key that hearsay init creates."`
 
 	// directory for the node's key and state. Only one process can use the directory at a time. Without a data directory, the agent
@@ -59,7 +60,7 @@ type Values struct {
 	Insecure bool `name:"insecure" config:"-" help:"Turn off gossip encryption, so that anybody on the network can read and forge the traffic."`
 
 	// name of the installation, such as a Helm release, that this agent belongs to. The name lets several installations [share a
-	// data directory](storage.md#a-shared-directory)
+	// data directory](../recovery.md#what-the-data-directory-holds)
 	DataOwner string `name:"data-owner" placeholder:"NAME" help:"Name of this installation. If --data already holds the data of another installation or cluster, the agent uses a subdirectory."`
 
 	// do not report ready before syncing the cluster's data, even if [the seeds' DNS names do not
@@ -75,7 +76,7 @@ type Values struct {
 	// Default: `${default_http_socket_mode}`
 	HTTPMode string `name:"http-socket-mode" placeholder:"MODE" config:"-" help:"Permissions of a Unix socket in --http (default ${default_http_socket_mode})."`
 
-	// host names that clients may use in URLs, in addition to [the names that are always accepted](http.md#protection)
+	// host names that clients may use in URLs, in addition to [the names that are always accepted](http.md#who-may-call)
 	HTTPHosts []string `name:"http-hosts" placeholder:"NAME" check:"host-name" help:"Host names that clients may use in URLs, in addition to localhost and IP addresses."`
 
 	// networks, such as `172.17.0.0/16`, whose clients may perform any write, including key rotation, without a token. This setting
@@ -87,7 +88,7 @@ type Values struct {
 	HTTPMaxConnsPerClient uint32 `name:"http-max-conns-per-client" placeholder:"N" help:"Maximum number of connections from each remote IP address, which also limits its blocking queries (default 1024)."`
 
 	// file containing the server certificate for the `https` addresses, followed by any intermediate certificates. See
-	// [TLS](tls.md)
+	// [Certificates](../tokens.md#certificates)
 	TLSCert string `name:"tls-cert" placeholder:"FILE" is:"input" help:"Server certificate for the https addresses in --http, followed by any intermediate certificates."`
 
 	// file containing the private key for `tls-cert`
@@ -106,7 +107,7 @@ type Values struct {
 	// serve Go profiles under `/debug/pprof/`, to local clients only
 	Pprof bool `name:"pprof" help:"Serve Go profiles under /debug/pprof/, to local clients only."`
 
-	// [ACL mode](../tokens.md): `off`, `log` or `enforce`. In the `log` and `enforce` modes, `token-file` holds the management
+	// [ACL mode](../tokens.md#modes): `off`, `log` or `enforce`. In the `log` and `enforce` modes, `token-file` holds the management
 	// token
 	ACL string `name:"acl" enum:"off,log,enforce" default:"off" help:"ACL mode: ${enum}. In enforce mode, a request is denied unless a rule allows it."`
 
@@ -119,7 +120,7 @@ type Values struct {
 	// `acl:write` can [read the secrets](../tokens.md#readable-secrets)
 	ACLSecretsKeyFile string `name:"acl-secrets-key-file" placeholder:"FILE" is:"input" help:"Store the secrets of tokens, encrypted with the key in this file, and show them to clients with acl:write."`
 
-	// destination of the [audit log](acl.md#audit-log): a file name, `log` for standard error, or `off`
+	// destination of the [audit log](../tokens.md#audit-log): a file name, `log` for standard error, or `off`
 	// Default: `log`, or `off` if ACLs are off
 	AuditLog string `name:"audit-log" placeholder:"FILE" help:"Where to record writes and denied requests: a file name, 'log' for the agent's log, or 'off' (default: log, unless --acl is off)."`
 
@@ -138,7 +139,7 @@ type Values struct {
 	// file containing the CAs that sign the certificates of remote gateways
 	GatewayCA string `name:"gateway-ca" placeholder:"FILE" is:"input" help:"CAs that sign the certificates of other gateways."`
 
-	// [access to grant other datacenters](gateways.md#what-a-link-allows) in addition to reading the catalog. `keys` allows KV
+	// [access to grant other datacenters](../datacenters.md#gateways) in addition to reading the catalog. `keys` allows KV
 	// reads, `writes` allows changes such as registering external nodes, and KV writes need both. Use `name=keys` or `name=writes`
 	// to grant access to a single datacenter
 	GatewayAllow []string `name:"gateway-allow" placeholder:"[NAME=]WHAT" help:"Access to grant other datacenters in addition to reading the catalog: keys, writes. Add the prefix NAME= to grant it to a single datacenter."`
@@ -165,22 +166,22 @@ type Values struct {
 
 	DNSOnlyPassing bool `name:"dns-only-passing" help:"Exclude instances whose status is warning from DNS responses."`
 
-	// [maximum size of a DNS response](dns.md#large-responses) over UDP, in bytes. The value must be at least 512. A response is
+	// [maximum size of a DNS response](../dns.md#large-responses) over UDP, in bytes. The value must be at least 512. A response is
 	// also limited to the size that the client supports
 	// Default: ${default_dns_packet_max}
 	DNSPacketMax int `name:"dns-packet-max" placeholder:"BYTES" help:"Maximum size of a DNS response over UDP, if the client supports that size (default ${default_dns_packet_max})."`
 
-	// set the [`TC` flag](dns.md#large-responses) in DNS responses that omit some records
+	// set the [`TC` flag](../dns.md#large-responses) in DNS responses that omit some records
 	DNSTruncate bool `name:"dns-truncate" default:"true" config:"-" help:"Set the TC flag in DNS responses that omit some records (default true). Turn this off for old musl clients behind dnsmasq."`
 
 	// directory of [service definitions](../discovery.md#definitions-in-files), in files that end in `.json` or `.hcl`
 	ServiceDir string `name:"service-dir" placeholder:"DIR" help:"Directory of service definitions, in Consul's JSON or HCL format."`
 
-	// fail open: if a service has no passing or warning instance, return the instances whose checks failed recently. See [Last
-	// resort](services.md#last-resort)
+	// fail open: if a service has no passing or warning instance, return the instances whose checks failed recently. See [Which
+	// instances are offered](../discovery.md#which-instances-are-offered)
 	ServiceGuard bool `name:"service-guard" help:"If a service has no passing instance, return the instances whose checks failed within the last ten minutes."`
 
-	// [fail closed](services.md#strict-checks): do not report a service as passing if an error in a definition may have kept one of
+	// [fail closed](../discovery.md#definitions-in-files): do not report a service as passing if an error in a definition may have kept one of
 	// its checks from loading
 	StrictChecks bool `name:"strict-checks" help:"Do not report a service as passing if an error in a definition may have kept one of its checks from loading."`
 
@@ -195,7 +196,7 @@ type Values struct {
 	// Default: all except link-local addresses
 	CheckNetworks []string `name:"check-networks" placeholder:"CIDR" help:"Networks that health checks may connect to (default: all except link-local addresses)."`
 
-	// file containing CAs that [TLS health checks](tls.md#checks) trust, in addition to the system's CAs
+	// file containing CAs that [TLS health checks](../discovery.md#checks) trust, in addition to the system's CAs
 	CheckCA string `name:"check-ca" placeholder:"FILE" is:"input" help:"CA certificates that TLS health checks trust, in addition to the system's CAs."`
 
 	// file containing the client certificate for TLS health checks
@@ -205,25 +206,25 @@ type Values struct {
 	// Default: read from `check-cert`
 	CheckKey string `name:"check-key" placeholder:"FILE" is:"input" help:"Private key for the certificate (default: read from the certificate file)."`
 
-	// minimum interval between [catalog updates](services.md#limits) when a check's output changes but its status does not. With
+	// minimum interval between catalog updates when a check's output changes but its status does not. With
 	// `0s`, the output is updated after every run
 	CheckUpdateInterval time.Duration `name:"check-update-interval" default:"5m" check:"not-negative" config:"-" help:"Minimum interval between catalog updates when a check's output changes but its status does not."`
 
 	// keep the output of this agent's checks out of the catalog. Unlike in Consul, `/v1/agent/checks` still shows the output
 	DiscardCheckOutput bool `name:"discard-check-output" help:"Keep the output of this agent's checks out of the catalog."`
 
-	// reject reads, DNS queries and ACL tokens while the agent's data is [older](http.md#stale-data) than this duration, such as
+	// reject reads, DNS queries and ACL tokens while the agent's data is [older](membership.md#stale-data) than this duration, such as
 	// `30s`
 	// Default: no limit
 	MaxStale time.Duration `name:"max-stale" placeholder:"DURATION" check:"not-negative" help:"Reject reads, DNS queries and ACL tokens while the agent's data is older than this, for example during a partition (default: no limit)."`
 
 	// number of members, or `"all"`, that must have a KV write on disk [before the agent
-	// responds](http.md#when-a-write-is-answered). With `1`, the agent responds immediately
+	// responds](kv.md#when-a-write-returns). With `1`, the agent responds immediately
 	// Default: the members that are alive
 	KVCopies string `name:"kv-copies" placeholder:"N" check:"copies" is:"number" help:"Number of members, or 'all', that must store a KV write before the agent responds; with 1, it responds immediately (default: wait up to about 1s for the live members)."`
 
 	// client URLs of the members of an etcd, from which the agent serves [sessions, locks and
-	// transactions](http.md#sessions-locks-and-transactions). The agent uses the first member until it fails
+	// transactions](../locks.md). The agent uses the first member until it fails
 	Etcd []string `name:"etcd" placeholder:"URL" help:"Client URLs of an etcd from which to serve sessions, locks, check-and-set and transactions."`
 
 	// keys that begin with one of these prefixes, such as `locks/`, are stored in etcd instead of being gossiped. `etcd` requires this
