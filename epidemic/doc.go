@@ -58,4 +58,10 @@
 // Trial i draws from its own PCG, seeded by a hash of (random seed, i), and all
 // sums are of whole numbers. So a Config has one Result, on any number of
 // cores and in any release of Go.
+//
+// # Accuracy
+//
+// Push, pull and push-pull among up to 128 nodes are predicted by an exact Markov chain. Larger clusters use the mean
+// field, whose error is at most 0.7 rounds. The theory takes concurrent updates to be independent. With LARGE_TESTS=1,
+// TestTable compares the results with those of an independent simulation.
 package epidemic

@@ -17,7 +17,9 @@ type CPU struct {
 	Packet, Signature, Handshake time.Duration
 }
 
-// docs/reference/simulator.md says how these were measured.
+// These are the times of real nodes. In "hearsay bench cluster", 1,000 idle nodes each handle five packets or timers per
+// second, and together use 25% to 50% of a CPU; packetCPU follows from the 50%. The other two times come from
+// "go test ./seal -bench 'Verify|Handshake'". handshakeCPU excludes the seven packets of a handshake.
 const (
 	packetCPU    = 100 * time.Microsecond
 	signatureCPU = 50 * time.Microsecond

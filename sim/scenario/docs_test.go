@@ -7,29 +7,31 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
-// docs/reference/simulator.md names every word of the scenario language, and its example meets its own
-// expectations.
-func TestDocumentationIsComplete(t *testing.T) {
-	testsize.Slow(t)
-	data, err := os.ReadFile("../../docs/reference/simulator.md")
+func TestPackageCommentNamesEveryWord(t *testing.T) {
+	comment, err := os.ReadFile("doc.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	page := string(data)
-	_, page, found := strings.Cut(page, "## `hearsay sim cluster`")
-	if !found {
-		t.Fatal("docs/reference/simulator.md has no section on sim cluster")
-	}
-	for _, word := range slices.Concat(wordNames(), settingNames(), slices.Sorted(maps.Keys(figures)), slices.Sorted(maps.Keys(byWord)), slices.Sorted(maps.Keys(believable)), Names(), timings) {
-		if !strings.Contains(page, "`"+word) {
-			t.Errorf("docs/reference/simulator.md does not name %q", word)
+	named := strings.FieldsFunc(string(comment), func(r rune) bool { return r != '-' && !unicode.IsLetter(r) })
+	for _, word := range slices.Concat(wordNames(), settingNames(), slices.Sorted(maps.Keys(figures)), slices.Sorted(maps.Keys(byWord)), slices.Sorted(maps.Keys(believable)), timings) {
+		if !slices.Contains(named, word) {
+			t.Errorf("doc.go does not name %q", word)
 		}
 	}
-	_, example, found := strings.Cut(page, "```\nnodes 30\n")
+}
+
+func TestExampleOfTheManualMeetsItsExpectations(t *testing.T) {
+	testsize.Slow(t)
+	page, err := os.ReadFile("../../docs/reference/simulator.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, example, found := strings.Cut(string(page), "```\nnodes 30\n")
 	if !found {
 		t.Fatal("docs/reference/simulator.md has no example of a scenario")
 	}

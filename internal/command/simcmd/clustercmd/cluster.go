@@ -46,7 +46,9 @@ func (*Cluster) Help() string {
 		"The report covers convergence, failure detection, false positives, traffic and staleness. " +
 		"Invariants are checked continuously, and a violation ends the run. Built-in scenarios: " + names() + ".\n\n" +
 		"You can also write your own scenario as a text file. " +
-		"The language is described in docs/reference/simulator.md, and --show prints examples."
+		"The language is described in docs/reference/simulator.md, and --show prints examples. " +
+		"In hearsay's source, go doc ./sim/scenario lists every word of the language, " +
+		"and go doc ./internal/command/simcmd/clustercmd describes the fields of --json and --csv."
 }
 
 // Validate is called by kong after parsing. It reads the scenario, so that its

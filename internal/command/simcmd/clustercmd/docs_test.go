@@ -2,6 +2,7 @@ package clustercmd
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,17 +10,18 @@ import (
 )
 
 func TestDocumentationNamesEveryFigure(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/reference/simulator.md")
+	comment, err := os.ReadFile("doc.go")
 	if err != nil {
 		t.Fatal(err)
 	}
+	named := strings.Fields(strings.ReplaceAll(string(comment), ",", " "))
 	both := []*scenario.Result{{Events: &scenario.Broadcast{}, Writes: &scenario.Spread{}}}
 	for _, q := range applicable(both) {
 		if strings.HasPrefix(q.field, writePrefix) {
 			continue // described once, for the messages
 		}
-		if !strings.Contains(string(page), "`"+q.field+"`") {
-			t.Errorf("docs/reference/simulator.md does not name %s", q.field)
+		if q.label == "" || !slices.Contains(named, q.field) {
+			t.Errorf("%s needs a label in the report, and a description in doc.go", q.field)
 		}
 	}
 }
