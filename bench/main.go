@@ -1,4 +1,4 @@
-// Command bench measures hearsay beside other systems. README.md describes the workloads.
+// Command bench measures hearsay beside other systems. Without arguments, it lists the workloads.
 //
 //	go run . cluster -nodes 8,32 -runs 3
 package main

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// row is one fault of ../README.md, with the sizes of the clusters that it is tried on and the number of trials.
+// row is one fault, with the sizes of the clusters that it is tried on and the number of trials.
 type row struct {
 	name     string
 	script   func(*world, variant)

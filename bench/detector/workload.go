@@ -4,6 +4,9 @@
 // memberlist runs in a bubble of testing/synctest, over a transport in memory; hearsay's core runs
 // in the simulator. A trial is a script that is played to both: the same nodes fail at the same
 // times, and the k-th packet from one node to another has the same luck.
+//
+// In the output, FP counts the leave events about nodes that the fault does not affect, and FP− counts only those that
+// such nodes report. A random seed reproduces a run of hearsay exactly, but only the faults of a run of memberlist.
 package detector
 
 import (

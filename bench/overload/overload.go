@@ -1,6 +1,10 @@
 // Package overload measures what a cluster still delivers when it is offered more messages than a
 // shared link or a CPU quota carries, and how soon it calms down afterwards. Each node is a process
 // in a network namespace of its own.
+//
+// The steps of the load are short, and each inherits the backlog of the previous step. A delivery belongs to the step in
+// which it arrives. Traffic is counted before it enters the link, so it includes dropped packets. In the case cpu, nodes
+// and clients together need about one CPU, so the quota was the bottleneck only if "CPU of a node" has reached it.
 package overload
 
 import (

@@ -1,5 +1,9 @@
 // Command programs has the workloads that need Grafana's fork of memberlist, or old versions of
-// other modules, and so cannot share a module with the others. ../README.md describes them.
+// other modules, and so cannot share a module with the others. ../README.md says how to run them.
+//
+// Traffic and CPU time include background work, and encryption is off, as it is by default in these programs.
+// Alertmanager asks for round-trip times, which memberlist takes from its probes, and hearsay measures with extra packets.
+// networkdb forwards entries on its own timer, so the library changes only the size of its datagrams.
 package main
 
 import (
