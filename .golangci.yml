@@ -194,7 +194,7 @@ linters:
           msg: use the generator that was handed in
 
     gomodguard_v2:
-      # each has its line in docs/internals/dependencies.md
+      # each has its line in ARCHITECTURE.md
       allowed:
         - {module: charm.land/bubbletea/v2}
         - {module: charm.land/lipgloss/v2}

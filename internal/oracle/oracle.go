@@ -8,6 +8,10 @@
 //
 // What must never happen is checked always. What must happen within a bound is checked while it is known
 // when the bound began: in a cluster that was whole, and has had one set of faults since.
+//
+// For messages, the oracle is stricter than the guarantees: once any remaining member has a message, its delivery is
+// checked even if the sender has stopped. The simulator has no encryption and runs only one release, so
+// rotation/oracle_test.go and TestRollingUpgrade in test/e2e apply the oracle to real nodes.
 package oracle
 
 import (

@@ -55,7 +55,7 @@ const (
 	L5
 	L6
 	L7
-	// The invariants of shared facts, by their numbers in docs/internals/testing.md.
+	// The invariants of shared facts, see [SharedFacts] and the package comment.
 	S1
 	S2
 	S3
@@ -77,7 +77,7 @@ const (
 	Count // of all invariants
 )
 
-// The invariants of the catalogue of services, see docs/internals/testing.md. They come after Count, which sets the
+// The invariants of the catalogue of services, see package sim/internal/offers. They come after Count, which sets the
 // size of exported arrays, so their checks are not counted.
 const (
 	D1 Invariant = Count + 1 + iota

@@ -16,4 +16,20 @@
 //	X5  no node acts without end at one instant
 //
 // The first violation is kept with its time and node; the runner ends the run.
+//
+// [Metadata], [Messages] and [SharedFacts] list the invariants that they check. The swarm and package stores check these too:
+//
+//	X4    a malformed payload is counted, and changes nothing
+//	L2    in the end, no healthy node lists a failed node as alive
+//	L4    in the end, the healthy nodes have equal member lists and state hashes
+//	L6    in the end, no rumor or message is being spread, and no call of Send waits
+//	L7    a graceful leave is received and acknowledged
+//	E5    a cluster without dead members becomes idle, and then sends only probes
+//	S1    all stores converge after the faults
+//	S8    every message that a store sends can be decoded
+//	S12   stores that agree stop exchanging data
+//	HASH  two runs of one schedule have the same trace
+//
+// Other tests cover S7 (merging is idempotent and independent of order; package core/facts), S11 (KV writes do not delay
+// metadata; the bound of guarantee 3) and S15 (a watcher eventually sees the store's contents; package view).
 package check

@@ -8,4 +8,8 @@
 //	go run ./sim/stores/run -runs 10000        plans of 10,000 random seeds
 //	go run ./sim/stores/run -seed 17 -runs 1   one; a plan that fails is made smaller, and printed
 //	go run ./sim/stores/run plan.json          a plan from a file
+//
+// With -near plan.json, the command repeats the writes of a plan under other network faults.
+//
+// Half of the plans turn off the store's memory of forgotten deletions, because it could mask bugs in other rules.
 package stores

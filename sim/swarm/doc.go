@@ -60,4 +60,30 @@
 //	run.go        Run: connects the parts, and tells them what nodes do
 //	swarm.go      Swarm: runs many schedules
 //	shrink.go     Shrink: makes a schedule smaller
+//
+// # Kinds of schedules
+//
+// About a third of the schedules are a fleet with normal settings and a few realistic incidents, and another third are
+// mayhem, with extreme settings and overlapping faults. The rest are about storage (19%), first starts (8%, in
+// drawstarts.go), overload (6%, in drawoverload.go) and the loss of all hosts that hold some data (3%, in drawlosses.go).
+// "go test -run Overloads -overloads 1000" plays only overloads.
+//
+// # What the swarm can miss
+//
+// The bounds of guarantees 6 and 8 can be checked only 30 s after the last change anywhere in the cluster, and mayhem
+// is rarely quiet for that long. The report's share of time with "all bounds" is therefore low.
+//
+// No schedule has 100 restarts of a writer or 10,000 deletions, so the exceptions of guarantees 1 and 2 for those cases
+// are never exercised. Schedules whose stores forget deletions avoid the values that could then legitimately return:
+// leased values, and values that only their writer and their deleter know. External nodes are not simulated.
+//
+// The protocol usually repairs a wrong save or an early cleanup before a reader notices, so the swarm also inspects
+// every write in every store. Some schedules relax these checks, and the report does not count them:
+//
+//   - After a disk was restored to an older state, any lease may end, and tombstones may go although a write is missing.
+//   - After a clock has jumped, neither the time of an expiry nor the remembered deletions are checked.
+//   - With records-few, a store may drop its records of replaced writes at any time.
+//   - With skew and TTLs, cleanup may take 20 minutes longer, since a value must have expired by every member's clock.
+//   - In an epoch that a rollback has reused, C1 and the invariants of messages are not checked, since two runs can
+//     use the same sequence numbers.
 package swarm

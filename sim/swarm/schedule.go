@@ -103,7 +103,7 @@ type Found struct {
 // Op is a kind of fault.
 type Op string
 
-// The ops. docs/internals/testing.md describes how they are drawn.
+// The ops. The files draw*.go say how they are drawn.
 const (
 	Loss      Op = "loss"      // a share of datagrams on links
 	Slowness  Op = "slowness"  // delay with an exponential tail on links

@@ -8,7 +8,7 @@ import (
 // result has the figures of one run, by name. Less is better for each.
 type result map[string]float64
 
-// A figure is one kind of cost. docs/internals/costs.md says what each measures.
+// A figure is one kind of cost.
 type figure struct {
 	name string
 	// slack is a difference that is too small to count, however small the value is.
@@ -22,6 +22,22 @@ var (
 	workFaults  = []string{"deaths", "lost", "undone"}
 )
 
+// Traffic, handshakes, signature checks, fsyncs and the live heap are per node. The prefix "start-" marks the costs of
+// the start, until 5 s after all nodes are ready. The other figures are:
+//
+//	stuck           a start that did not finish
+//	ready-early     nodes whose WaitReady returned before they had the KV entries
+//	deaths          healthy nodes that were declared dead
+//	lost            missing and repeated deliveries of accepted messages
+//	undone          an operation that failed or did not finish
+//	ready-ms        from the last Start until all nodes have all data, and Join and WaitReady have returned
+//	done-ms         until the operation has taken effect at all nodes
+//	p50-ms, p99-ms  from the call of Broadcast until a delivery
+//	write-ms        the median time until a write is acknowledged and visible at all nodes
+//	notice-ms       from when a host falls silent until all nodes list it as dead
+//	alarms          nodes whose agent would report overload although the network has no limit
+//	refused         calls of Broadcast that failed
+//	far-kB          the part of kB that goes to other zones
 var figures = []figure{
 	{"stuck", 0, nil},
 	{"ready-early", 0, nil},

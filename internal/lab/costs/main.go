@@ -1,8 +1,29 @@
 // Command costs compares what clusters cost with the figures of the last release. Run it as tools/costs.
-// docs/internals/costs.md is its manual.
+// cells.txt explains the names of cells, and figures.go the figures.
 //
 // Package play measures one run. player.go and patches.go build that for a commit, figures.go and judge.go compare
 // runs, table.go keeps the files, history.go checks their changes, and commands.go puts these together.
+//
+// # Design
+//
+// The table measures complete nodes. The simulator would be faster, but would miss the costs of TCP streams, the disk and
+// the drivers. The table stores limits instead of exact figures, because every protocol change reshuffles the random
+// numbers, and nobody would read the diff. A check counts the runs above a limit instead of comparing medians, because a
+// duration often has two typical values, with and without a retry, and its median jumps between them by chance.
+//
+// The limits are those of the last release. A comparison with the previous commit would let small regressions add up,
+// and the best figure of any release would need a permanent exception for each accepted trade-off.
+//
+// # What the table does not detect
+//
+//   - An increase that stays within the limit or affects few seeds, and the loss of an improvement since the last release.
+//   - A wrong result that a cell's first three runs miss, or that occurs in fewer than four of its 15 runs.
+//   - Costs with more than 120 nodes or mixed releases, and those of operations, zones and tcp outside their few small cells.
+//   - CPU time, allocations, peak heap size, and the size and duration of disk writes.
+//   - Costs of the agent, of packages that build on a node, of real sockets and DNS, and of features that no cell uses.
+//   - Costs of slow subscribers, of a crash with unsaved data, and of a path that fails one way or between two nodes only.
+//   - Periodic work with a longer interval than the measurement, and an increase in a duration that already exceeded 90 s.
+//   - Effects of TCP congestion control, and of timers that fire late on a busy CPU.
 package main
 
 import (

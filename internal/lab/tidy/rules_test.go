@@ -151,11 +151,11 @@ func sizes(files []File) []Problem {
 	return problems
 }
 
-const dependencyPage = "docs/internals/dependencies.md"
+const dependencyPage = "ARCHITECTURE.md"
 
 var directRequire = regexp.MustCompile(`(?m)^(?:require )?\s*([\w.-]+\.[\w-]+/\S+) v[^\s/]+$`)
 
-// dependencies checks that the page of dependencies mentions each module that go.mod
+// dependencies checks that the table of dependencies mentions each module that go.mod
 // requires directly.
 func dependencies(files []File) []Problem {
 	var page, mod File

@@ -6,6 +6,18 @@
 //
 // With -build, broken binaries are left in a directory, and not run: each has the
 // commands swarm and replay of hearsay sim.
+//
+// Each patch in sim/mutants breaks the rule that its first line names. A patch marked "#! oracle" must violate a
+// guarantee while the checks of invariants are off. A patch marked "#! test" breaks something that schedules rarely reach,
+// and must fail a package's tests. The patches harmless-* break no rule.
+//
+// Five known mutations only make the protocol slower or less accurate, so they have no patch:
+//
+//   - A node does not request the missing chunks of a large broadcast.
+//   - A node does not notice that it was paused.
+//   - An ack from any member counts as the probe target's ack.
+//   - A node stops gossiping suspicions once its peers' state matches its own, as it does with other rumors.
+//   - An overdue decision that a member is dead is postponed repeatedly.
 package main
 
 import (

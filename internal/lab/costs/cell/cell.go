@@ -13,7 +13,7 @@ import (
 // CallDeadline is that of each call of Broadcast.
 const CallDeadline = 2 * time.Second
 
-// The words of a name. docs/internals/costs.md explains them.
+// The words of a name. The top of cells.txt explains them.
 var (
 	Networks = []string{"lan", "regions", "reroute", "queue", "spikes", "bursts", "noudp", "link", "cpu"}
 	Loads    = []string{"idle", "light", "busy"}

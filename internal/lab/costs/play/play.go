@@ -1,7 +1,7 @@
 // Package play measures one cell on real nodes, in virtual time.
 //
 // The command costs copies it into the source of releases, so it may use only the API that all measured releases have.
-// A change that alters the figures needs a new edition of the table; see docs/internals/costs.md.
+// A change that alters the figures needs a new edition of the table; see cells.txt.
 package play
 
 import (
