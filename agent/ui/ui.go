@@ -3,6 +3,11 @@
 //
 // The files in static are served as they are. main.js begins; cluster.js follows the cluster, and each
 // page is a file in views. The explorer of gossip in sim asks nothing of an agent.
+//
+// The explorer must also work as a static site, so it repeats package epidemic in JavaScript. Change both, and compare them
+// by testdata/runs.json. WebAssembly would be over a hundred times larger, hardly faster, and need wasm-unsafe-eval on a page
+// that can change a cluster. Running the simulation in the agent would let any visitor use its CPU, and there are too many
+// combinations of settings to record all runs.
 package ui
 
 import (

@@ -1,5 +1,9 @@
-// Package reuse decides which idle connections are worth keeping, for the real driver and the simulator. See
-// docs/internals/design/congestion.md.
+// Package reuse decides which idle connections are worth keeping, for the real driver and the simulator.
+//
+// Idle connections close within seconds, or a seed would hold a connection for every node that has joined. A program that
+// writes a little now and then would, however, pay for a handshake with each receiver on every write. A kept connection
+// costs a file descriptor, a goroutine and TLS buffers at both ends. On slow links it makes large messages faster under
+// CUBIC, and slightly slower under BBR.
 package reuse
 
 import (
