@@ -20,6 +20,7 @@ type AnyNode interface {
 	Self() Member
 	Members() []Member
 	LiveMembers() []Member
+	AvailableMembers() []Member
 	Lookup(name string) (Member, bool)
 	LookupID(id member.NodeID) (Member, bool)
 	HandleEvents(ctx context.Context, f func(context.Context, Event))

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
+	"github.com/hearsay-gossip/hearsay/internal/placement"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -80,10 +81,15 @@ import (
 //	func (m *Member) Live() bool
 type Member = view.Member
 
-// LiveMembers returns the members to talk to, this node first: those to send requests to, or to
-// place keys on. It is short for n.Discovery().Members(); see [Discovery] for what happens when
-// many members go missing at once. The slice is shared and must not be changed.
-func (n *Node) LiveMembers() []Member { return n.Discovery().Members() }
+// AvailableMembers returns the members that you can send requests to, this node first. They are alive or suspect. To
+// place keys on members, use [Node.LiveMembers] instead, which also keeps dead members while a partition is suspected.
+// The slice is shared and must not be changed.
+func (n *Node) AvailableMembers() []Member { return driverOf(n).Members().Available() }
+
+// LiveMembers returns the members to place keys on, this node first. When many members fail at once, it keeps them for
+// up to ten minutes, so that a partition moves no keys; see [Discovery]. [Node.Send] refuses such a member, so use
+// [Node.AvailableMembers] to choose where to send a request. The slice is shared and must not be changed.
+func (n *Node) LiveMembers() []Member { return driverOf(n).Members().Discovered() }
 
 // Members returns all members, this node first and the others in the order in which it met them.
 // Members that are dead or have left stay listed until they are forgotten; [Node.LiveMembers]
@@ -105,27 +111,37 @@ func (n *Node) LookupID(id member.NodeID) (Member, bool) {
 	return driverOf(n).Members().LookupID(id)
 }
 
-// Discovery lists the members for programs that look for somebody to talk to, or that place
-// something on members, such as a hash ring or a load balancer. It leaves out members that are
-// dead or have left.
+// Discovery lists the members for programs that place something on them, such as a hash ring. It leaves out members that
+// are dead or have left, and a flapping member until it has been stable for a while.
 //
-// There is one exception. If a quarter of the members go missing at once ([Config.GuardShare]),
-// the network is probably cut, and to drop them all may do more harm than to try them in vain.
-// So the members that died in that moment are kept, as suspects and with what they published.
-// This ends when they come back, half a minute after enough of them are back, or after
-// [Config.GuardLimit]. The events [PartitionSuspected] and [PartitionOver] tell when it begins
-// and ends; read all members again then.
+// There is one exception. If a quarter of the members go missing at once ([Config.GuardShare]), the network is probably
+// partitioned, and dropping them all would move their keys in vain. So the members that died in that moment are held:
+// they stay listed as suspects, with their metadata. This ends when they come back, half a minute after enough of them
+// are back, or after [Config.GuardLimit]. The events [PartitionSuspected] and [PartitionOver] tell when it begins and
+// ends; read all members again then.
+//
+// A member that was dropped stays out until it returns. Nodes that reach each other agree on who is held within 45 s of
+// the last change, even if they have joined after the failure. To that end, a node stops holding a member as soon as it
+// learns that another node has dropped that member.
 //
 // [Node.Members] always lists what this node itself believes, and sets [Member.Held] for those
 // that only Discovery keeps.
-type Discovery struct{ node *Node }
+type Discovery struct {
+	placed
+
+	node *Node
+}
 
 // Discovery returns the members to talk to. It has the methods that package ring needs.
-func (n *Node) Discovery() *Discovery { return &Discovery{n} }
+func (n *Node) Discovery() *Discovery {
+	d := &Discovery{node: n}
+	d.placed = placement.NewHook(d, driverOf(n))
+	return d
+}
 
 // Members returns the members to talk to, this node first. The slice is shared and must not be
 // changed.
-func (d *Discovery) Members() []Member { return driverOf(d.node).Members().Discovered() }
+func (d *Discovery) Members() []Member { return d.node.LiveMembers() }
 
 // LookupID returns a member by its ID; false if it is not one to talk to.
 func (d *Discovery) LookupID(id member.NodeID) (Member, bool) {
@@ -139,15 +155,11 @@ func (d *Discovery) LookupID(id member.NodeID) (Member, bool) {
 
 // MetaOf returns a copy of what a member publishes, or of what it published when it was last
 // heard of. It is nil if the member is not one to talk to.
-func (d *Discovery) MetaOf(id member.NodeID) (all map[string][]byte) {
-	driverOf(d.node).Read(func(l *driver.Loop) {
-		if m, known := l.Lens.Lookup(id); known {
-			if _, shown := m.Discovered(); shown {
-				all = l.MetaOf(id)
-			}
-		}
-	})
-	return all
+func (d *Discovery) MetaOf(id member.NodeID) map[string][]byte {
+	if _, shown := d.LookupID(id); !shown { // the machine may already know of a death that the guard has not seen
+		return nil
+	}
+	return d.node.LastMetaOf(id)
 }
 
 // Held returns how many dead members are kept; usually 0.

@@ -26,15 +26,18 @@
 //
 // A ring made from a node leaves out dead members. So in a partition each side soon has a ring
 // of its own, and makes new copies of all keys. A ring made from node.Discovery(), as Follow
-// does, moves no keys for the first ten minutes of a partition: the members on the other side
-// are suspects, with stand-ins.
+// does, holds the members on the other side for the first ten minutes of a partition. They are
+// suspects, with stand-ins, so their keys do not move. Only a member that a node has dropped before
+// it noticed the partition is not held, which happens mostly on the smaller side.
 //
-// Membership is eventually consistent, and so are rings. Two nodes may have different ones for
-// the moment that a rumor takes, or for as long as a partition lasts. A ring says where to look,
-// and not who may write. In Dynamo an operator decides who is on the ring. Here the failure
-// detector does, and a dead member is off the ring until it returns. Its zone and weight are
-// forgotten with it, since the metadata of dead members is hidden, so a member that joins later
-// could not place it.
+// Membership is eventually consistent, and so are rings. A ring says where to look, and not who may write. Two nodes have
+// different rings for the moment that a rumor takes, and for as long as a partition lasts. On a healthy network, all nodes
+// name the same owners within 45 s of the last change. That includes nodes that start while dead members are held. There is
+// one exception: if a member is flapping, which means that it was declared dead several times within minutes, the other
+// nodes delay its return to their rings by one to sixteen minutes. The member is on its own ring meanwhile.
+//
+// In Dynamo an operator decides who is on the ring. Here the failure detector does, and a member that was dropped stays off
+// the ring until it returns.
 //
 // # Design
 //

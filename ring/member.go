@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/hearsay-gossip/hearsay/internal/placement"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -98,9 +99,9 @@ func (o Options) filled() Options {
 func (o Options) tokens(weight int) int { return max(1, o.Tokens*weight/WeightNormal) }
 
 // read sets the zone and the weight of a member from its metadata.
-func (o Options) read(m Member, meta map[string][]byte) Member {
-	m.Zone = string(meta[o.ZoneKey])
-	weight, err := strconv.Atoi(string(meta[o.WeightKey]))
+func (o Options) read(m Member, meta placement.Values) Member {
+	m.Zone = meta.Zone
+	weight, err := strconv.Atoi(meta.Weight)
 	switch {
 	case err != nil && o.OptIn, err == nil && weight == 0:
 		m.Weight = -1

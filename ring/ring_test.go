@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/hearsay-gossip/hearsay/internal/placement"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -394,11 +395,7 @@ func TestFactsAreReadLeniently(t *testing.T) {
 		{"-5", false, 100},
 		{"99999999999999999999", false, 100},
 	} {
-		facts := map[string][]byte{"zone": []byte("z")}
-		if tt.weight != "" {
-			facts["weight"] = []byte(tt.weight)
-		}
-		got := Options{OptIn: tt.optIn}.filled().read(Member{}, facts)
+		got := Options{OptIn: tt.optIn}.filled().read(Member{}, placement.Values{Zone: "z", Weight: tt.weight})
 		if got.Weight != tt.want || got.Zone != "z" {
 			t.Errorf("weight %q (opt in: %v) reads as %+v, want %d", tt.weight, tt.optIn, got, tt.want)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
@@ -30,8 +31,15 @@ const (
 // Now returns the wall clock of the lab, for an application that would call time.Now.
 func (n *Node) Now() time.Time { return n.wall() }
 
-// LiveMembers is short for n.Discovery().Members().
+// LiveMembers returns the members to place keys on, this node first. While a partition is suspected, it includes the dead
+// members that are held. It is short for n.Discovery().Members().
 func (n *Node) LiveMembers() []Member { return n.Discovery().Members() }
+
+// AvailableMembers returns the members that you can send requests to, this node first. It is [Node.LiveMembers] without
+// the dead members that are held.
+func (n *Node) AvailableMembers() []Member {
+	return slices.DeleteFunc(n.LiveMembers(), func(m Member) bool { return m.Held })
+}
 
 // SetMeta is short for n.Meta().Set.
 func (n *Node) SetMeta(ctx context.Context, key string, value []byte) error {

@@ -119,8 +119,10 @@ type node struct {
 	former   []member.Name    // the members that it expects after a restart
 	caughtUp catchup.Saved    // whether its disk has the data of a cluster
 	seeds    []netip.AddrPort // with which it has started
+	heard    []byte           // the messages that it had received at a clean stop; see Options.KeepDisk
+	unclean  bool             // its disk is that of a node that is running, or has crashed
 	hung     bool             // its disk finishes no write, and keeps what it had before
-	guard    *view.Guard      // of the node of a Lab; nil without one
+	app      *Node            // its latest run in a Lab; nil without a Lab
 	life     uint64           // number of starts and stops; events scheduled before the last one are ignored
 	wakeAt   member.Time      // of the wake event that counts; others are stale
 	clock    clock
@@ -197,10 +199,15 @@ func (c *Cluster) Hash() uint64 { return c.trace.hash }
 
 // Start runs a node in a new epoch. With a contact, it joins through it.
 func (c *Cluster) Start(i int, contacts ...int) {
-	n := c.nodes[i]
-	if n.machine != nil {
-		return
+	if c.nodes[i].machine == nil {
+		c.boot(i, contacts)
+		c.join(i)
 	}
+}
+
+// boot runs a node that is down, without letting it contact anybody yet.
+func (c *Cluster) boot(i int, contacts []int) {
+	n := c.nodes[i]
 	n.epoch++
 	n.life++
 	n.paused, n.waiting = false, nil
@@ -216,9 +223,9 @@ func (c *Cluster) Start(i int, contacts ...int) {
 	}
 	m, err := core.New(n.clock.read(c.now), core.Config{
 		ID: n.id, PublicKey: n.keys.public, Name: n.name, Epoch: n.epoch, Addrs: []netip.AddrPort{n.addr},
-		Anchor: anchor(c.seed, i, n.life), Shared: n.takeDisk(), SharedLimits: c.factLimits(), Disk: c.opts.KeepDisk,
+		Anchor: anchor(c.seed, i, n.life), Shared: n.takeDisk(), SharedLimits: c.factLimits(), Disk: c.opts.KeepDisk, Heard: n.heard,
 		Timing: c.opts.Timing, PairWaits: c.opts.PairWaits, MembersMax: c.opts.MembersMax, PayloadMax: c.opts.PayloadMax, Keys: n.keys, Admit: admit, Intern: c.intern,
-		Held:            func(id member.NodeID) bool { return n.guard != nil && n.guard.Holds(id) },
+		Held:            func(id member.NodeID) bool { return n.app != nil && n.app.guard.Holds(id) },
 		BroadcastLimits: limits, Broadcasts: c.opts.Events, Wall: c.Wall(i).UnixNano() - int64(n.clock.read(c.now)),
 		Rand: stream(c.seed, fmt.Sprintf("node/%d/%d", i, n.epoch)),
 	})
@@ -226,6 +233,7 @@ func (c *Cluster) Start(i int, contacts ...int) {
 		panic(fmt.Sprintf("sim: node %d: %v", i, err)) // the options were validated
 	}
 	n.machine, n.wakeAt = m, 0
+	n.heard, n.unclean = nil, c.opts.KeepDisk
 	n.publishers = publishers.Queue{}
 	c.trace.note(c.now, i, 'S', nil)
 	if c.opts.Watch != nil {
@@ -244,11 +252,15 @@ func (c *Cluster) Start(i int, contacts ...int) {
 		c.Step(i, &core.Seeds{Addrs: n.seeds, Listed: slices.Contains(contacts, i)})
 	}
 	c.Step(i, &core.CatchUp{Saved: n.caughtUp})
-	if len(contacts) > 0 {
+}
+
+// join lets a node that has booted join through its seeds.
+func (c *Cluster) join(i int) {
+	if n := c.nodes[i]; len(n.seeds) > 0 {
 		c.Step(i, &core.Join{Addrs: n.seeds})
-		return
+	} else {
+		c.arm(n)
 	}
-	c.arm(n)
 }
 
 // intern lets all nodes share one copy of each record, which would be a third of their memory.

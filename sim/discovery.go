@@ -1,21 +1,26 @@
 package sim
 
 import (
-	"time"
-
-	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/observer"
+	"github.com/hearsay-gossip/hearsay/internal/placement"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // Discovery lists the members that a program may talk to, like Discovery of the root package, and
 // has its methods.
-type Discovery struct{ node *Node }
+type Discovery struct {
+	placed
+
+	node *Node
+}
 
 // Discovery returns the members that a program may talk to. While too many are missing at once, the
 // dead are among them, as suspects.
-func (n *Node) Discovery() *Discovery { return &Discovery{n} }
+func (n *Node) Discovery() *Discovery {
+	d := &Discovery{node: n}
+	d.placed = placement.NewHook(d, placements{n})
+	return d
+}
 
 // Members returns these members, this node first. The slice belongs to the caller.
 func (d *Discovery) Members() []Member {
@@ -49,43 +54,43 @@ func (d *Discovery) MetaOf(id member.NodeID) map[string][]byte {
 // Held returns how many dead members are kept; 0 in ordinary times.
 func (d *Discovery) Held() int { return d.node.guard.Held() }
 
-// watchOver updates the guard against partitions after an event that may affect it.
-func (n *Node) watchOver(kind core.Kind) {
-	switch kind {
-	case effect.MemberDied, effect.MemberUnreachable:
-		n.look()
-	case effect.MemberSuspected, effect.MemberRefuted, effect.MemberJoined, effect.MemberLeft, effect.MemberForgotten, effect.MemberCrashed,
-		effect.MemberReplaced:
-		if n.guard.Lost() > 0 {
-			n.look()
-		}
+// attach connects a node that is starting to its machine.
+func (n *Node) attach() {
+	if n.machine == nil {
+		n.machine = n.lab.cluster.Machine(n.index)
+		n.observer = observer.New(n.lens(), n.emit)
 	}
 }
 
-func (n *Node) eachMember(yield func(*Member) bool) {
-	for _, m := range n.Members() {
-		if !yield(&m) {
-			return
-		}
+// settle ends a step of the node's machine; see package observer.
+func (n *Node) settle() {
+	n.attach()
+	n.followFacts()
+	if !n.observer.Poll(n.wall()) {
+		return
+	}
+	n.observer.Settle(n.wall())
+	n.edition++
+	if in := n.observer.Write(); in != nil {
+		n.After(0, func() { n.lab.cluster.Step(n.index, in) })
+	}
+	if next := n.observer.Deadline(); !next.IsZero() && next != n.nextSettle {
+		n.nextSettle = next
+		n.After(next.Sub(n.wall()), n.settle)
 	}
 }
 
-func (n *Node) look() {
-	changed, next := n.guard.Look(n.wall(), n.eachMember)
-	if changed {
-		e := Event{Kind: view.PartitionSuspected, Time: n.wall(), Count: n.guard.Lost()}
-		if e.Count == 0 {
-			e.Kind = view.PartitionOver
-		}
-		n.emit(e)
-	}
-	if !next.IsZero() && next != n.nextLook {
-		n.nextLook = next
-		n.After(next.Sub(n.wall()), func() {
-			if next == n.nextLook {
-				n.nextLook = time.Time{}
-				n.look()
-			}
-		})
-	}
+// placed lets package ring read zones and weights.
+type placed = placement.Hook
+
+// placements implements [placement.Source].
+type placements struct{ node *Node }
+
+func (p placements) Refresh(keys placement.Keys) {
+	p.node.observer.Watch(keys)
+	p.node.settle()
 }
+
+func (p placements) Table(keys placement.Keys) placement.Table { return p.node.observer.Tables()[keys] }
+
+func (p placements) Edition() uint64 { return p.node.edition }

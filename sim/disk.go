@@ -65,6 +65,7 @@ func (l *Lab) WipeDisk(i int) {
 	}
 	n := l.cluster.nodes[i]
 	n.disk, n.former, n.caughtUp = nil, nil, catchup.Saved{}
+	n.heard, n.unclean = nil, false
 }
 
 // saveDisk saves the shared facts of a running node, if it has a disk that works.
@@ -76,6 +77,13 @@ func (c *Cluster) saveDisk(n *node) {
 	state := n.machine.SharedState()
 	for record := range state.Records() {
 		n.disk = append(n.disk, slices.Clone(record))
+	}
+}
+
+// saveHeard saves which messages a node has received. Only a clean stop does that.
+func (c *Cluster) saveHeard(n *node) {
+	if c.opts.KeepDisk && !n.hung {
+		n.heard, n.unclean = n.machine.HeardBefore(func(member.NodeID, member.Epoch) uint64 { return 0 }), false
 	}
 }
 

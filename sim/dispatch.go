@@ -128,6 +128,9 @@ func (c *Cluster) apply(n *node, out *core.Output) {
 	for i := range out.Events {
 		c.note(n, &out.Events[i])
 	}
+	if n.app != nil {
+		n.app.settle()
+	}
 	if out.Save {
 		c.save(n)
 	}

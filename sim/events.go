@@ -71,8 +71,12 @@ func (n *Node) Events() []Event {
 
 // emit gives an event to the handlers, and keeps it for Events.
 func (n *Node) emit(e Event) {
-	n.events.add(e)
-	for _, f := range n.onEvent {
+	handlers := n.onDamped
+	if !e.Damped {
+		handlers = n.onEvent
+		n.events.add(e)
+	}
+	for _, f := range handlers {
 		n.call(func() { f(e) })
 	}
 }
@@ -117,9 +121,7 @@ func (l *Lab) observer(also func(int, time.Duration, *core.Event)) func(int, tim
 	return func(i int, now time.Duration, e *core.Event) {
 		l.changed = true
 		n := l.nodes[i]
-		if n.machine == nil { // it is starting
-			n.machine = l.cluster.Machine(i)
-		}
+		n.attach()
 		n.onCore(e)
 		if also != nil {
 			also(i, now, e)
@@ -145,16 +147,7 @@ func (n *Node) onCore(e *core.Event) {
 		n.emitQuestion(n.lens().Question(n.wall(), e))
 	case effect.QueryAnswered:
 		n.onAnswer(e)
-	case effect.SharedSet, effect.SharedDeleted, effect.SharedExpired, effect.SharedHidden:
-		n.followFacts()
 	default:
-		if shown, ok := n.lens().Event(n.wall(), e); ok {
-			n.emit(shown)
-		} else if damped, ok := n.lens().UndampedEvent(n.wall(), e); ok {
-			for _, f := range n.onDamped {
-				n.call(func() { f(damped) })
-			}
-		}
-		n.watchOver(e.Kind)
+		n.observer.Note(n.wall(), e)
 	}
 }

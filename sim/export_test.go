@@ -15,7 +15,7 @@ func (n *Node) FactBytes() int { return n.machine.SharedStats().Bytes }
 func (l *Lab) MachineOf(node int) *core.Machine { return l.cluster.Machine(node) }
 
 // Discard frees the last run of a node that is down.
-func (l *Lab) Discard(node int) { l.nodes[node], l.cluster.nodes[node].guard = nil, nil }
+func (l *Lab) Discard(node int) { l.nodes[node], l.cluster.nodes[node].app = nil, nil }
 
 // Step is [Cluster.Step].
 func (l *Lab) Step(node int, in core.Input) { l.cluster.Step(node, in) }

@@ -122,13 +122,16 @@ func (r replica) Follow(ctx context.Context, f func()) {
 }
 
 // followFacts calls the followers of the facts, once for all changes of this instant.
+// followFacts schedules the handlers of the KV store if readers see a change. The machine's events would not do, because
+// the store shows the writes of a sync only after the events.
 func (n *Node) followFacts() {
-	if n.following || len(n.onFacts) == 0 {
+	edition := n.machine.SharedEdition()
+	if n.following || len(n.onFacts) == 0 || edition == n.factsEdition {
 		return
 	}
 	n.following = true
 	n.call(func() {
-		n.following = false
+		n.following, n.factsEdition = false, n.machine.SharedEdition()
 		for _, look := range n.onFacts {
 			look()
 		}

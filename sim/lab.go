@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/placement"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -159,7 +160,8 @@ func (l *Lab) Running() []*Node {
 }
 
 // OnStart calls f for each node that runs, and for each that starts later, before its first event.
-// f can create the application of a node.
+// f can create the application of a node, like Config.Subscribe of the root package. If a node with a disk has
+// crashed, each handler of messages that f adds is first called with a marker for the messages that it has missed.
 func (l *Lab) OnStart(f func(n *Node)) {
 	l.onStart = append(l.onStart, f)
 	for _, n := range l.Running() {
@@ -184,15 +186,26 @@ func (l *Lab) Start(i int, contacts ...int) *Node {
 			}
 		}
 	}
-	n := &Node{lab: l, index: i}
-	l.nodes[i] = n
-	l.cluster.nodes[i].guard = &n.guard
-	l.cluster.Start(i, contacts...)
-	n.machine = l.cluster.Machine(i)
+	n := &Node{lab: l, index: i, owesMarker: l.cluster.nodes[i].unclean}
+	n.placed = placement.NewHook(n, placements{n})
+	l.nodes[i], l.cluster.nodes[i].app = n, n
+	l.cluster.boot(i, contacts)
 	l.changed = true
-	for _, f := range l.onStart {
+	hasJoined := false
+	join := func() {
+		if !hasJoined && !n.closed {
+			hasJoined = true
+			l.cluster.join(i)
+		}
+	}
+	if len(l.onStart) > 0 {
+		l.After(0, join) // a function may let time pass, as WaitReady does
+	}
+	for _, f := range l.onStart { // before the join, so that the members get the node's metadata together with its record
 		f(n)
 	}
+	n.owesMarker = false
+	join()
 	return n
 }
 

@@ -140,6 +140,10 @@ func (n *Node) OnMessage(f func(Message), topics ...string) {
 			f(*m)
 		}
 	})
+	if n.owesMarker {
+		marker := Message{Missed: 1, Time: n.wall()}
+		n.call(func() { f(marker) })
+	}
 }
 
 // Handle is OnMessage for one topic, or for all if that is empty, with the signature of the root

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/metadata"
+	"github.com/hearsay-gossip/hearsay/internal/observer"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -107,8 +108,4 @@ func (n *Node) MetaOf(id member.NodeID) map[string][]byte {
 }
 
 // metaOf returns a copy of the metadata of a member, as it was last known.
-func (n *Node) metaOf(id member.NodeID) map[string][]byte {
-	all := make(map[string][]byte, n.machine.MetaCount(id))
-	n.machine.EachMeta(id, func(key string, value []byte) { all[key] = append([]byte{}, value...) })
-	return all
-}
+func (n *Node) metaOf(id member.NodeID) map[string][]byte { return observer.MetaOf(n.machine, id) }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/observer"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -13,6 +14,8 @@ import (
 // of the root package, and is not for concurrent use. After it has stopped, its methods return its
 // last state.
 type Node struct {
+	placed
+
 	lab     *Lab
 	index   int
 	machine *core.Machine
@@ -21,20 +24,24 @@ type Node struct {
 	leaving *LeaveReport // nil before the goodbye
 
 	followsSync bool
+	owesMarker  bool // it is starting after a crash; see [Lab.OnStart]
 
-	journal  view.Journal
-	guard    view.Guard
-	nextLook time.Time // when the guard is updated next
+	journal    view.Journal
+	guard      view.Guard
+	observer   *observer.Observer
+	nextSettle time.Time // of the last timer for the observer
+	edition    uint64    // counts the changes that the observer has settled
 
-	onEvent    []func(Event)
-	onDamped   []func(Event) // get the events that onEvent does not
-	onMessage  []func(*Message)
-	onQuestion []func(*Question)
-	onFacts    []func()
-	following  bool     // a call for onFacts is waiting
-	waiting    []func() // handlers with their arguments
-	overdue    []func() // timers that came due while it was frozen
-	scheduled  bool     // a call of handle is scheduled, which runs waiting and overdue
+	onEvent      []func(Event)
+	onDamped     []func(Event) // get the events that onEvent does not
+	onMessage    []func(*Message)
+	onQuestion   []func(*Question)
+	onFacts      []func()
+	following    bool     // a call for onFacts is waiting
+	factsEdition uint64   // of the KV store at the last call for onFacts
+	waiting      []func() // handlers with their arguments
+	overdue      []func() // timers that came due while it was frozen
+	scheduled    bool     // a call of handle is scheduled, which runs waiting and overdue
 
 	// For callers of Events, Messages and Questions.
 	events    unread[Event]
@@ -113,10 +120,11 @@ func (n *Node) LeaveReport() LeaveReport {
 	return *n.leaving
 }
 
-// Close stops the node at once and without a goodbye, as [Lab.Kill] does. It
-// returns nil, also when it is closed already.
+// Close stops the node at once and without a goodbye. Unlike [Lab.Kill], it saves which messages the node has received,
+// if the node has a disk. It returns nil, also when it is closed already.
 func (n *Node) Close() error {
 	if !n.closed {
+		n.lab.cluster.saveHeard(n.lab.cluster.nodes[n.index])
 		n.lab.Kill(n.index)
 	}
 	return nil

@@ -112,7 +112,7 @@ func (n *Node) onAnswer(e *core.Event) {
 
 // HandleQueries calls f with each question that this node gets on a topic, or on all topics if that
 // is empty, until ctx ends, in the way of [Node.OnEvent]. The node answers with the result of f, up
-// to 1 MiB, unless f returns an error.
+// to 1,048,320 bytes, unless f returns an error.
 func (n *Node) HandleQueries(ctx context.Context, topic string, f func(context.Context, Question) ([]byte, error)) {
 	n.onQuestion = append(n.onQuestion, func(q *Question) {
 		if ctx.Err() != nil || topic != "" && q.Topic != topic {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Candidate is a node that wants to become a member, as it describes itself. Its record and its
@@ -36,5 +37,6 @@ func (l Lens) Candidate(id member.NodeID) Candidate {
 		Meta: make(map[string][]byte, l.Machine.MetaCount(id)),
 	}
 	l.Machine.EachMeta(id, func(key string, value []byte) { c.Meta[key] = slices.Clone(value) })
+	delete(c.Meta, wire.DroppedKey)
 	return c
 }

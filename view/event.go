@@ -75,7 +75,7 @@ const (
 	Confirmed
 	// MetaOverdue: this node cannot get metadata that Member has published.
 	MetaOverdue
-	// MetaCurrent: the metadata of Member is no longer overdue.
+	// MetaCurrent: this node is no longer waiting for metadata of Member.
 	MetaCurrent
 	// Replaced: Member was dead or had left already, and By has now taken its name. If that is so when it
 	// goes, there is only Died or Left, and Member.Standing tells it.

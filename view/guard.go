@@ -13,11 +13,14 @@ import (
 // likely than the death of a quarter of a cluster in one moment. Without a guard each side of
 // the cut would drop the other: a hash ring would move half of its keys, and a catalogue lose
 // its services, for nothing. So members that were declared dead together are held for a while;
-// see [Member.Held]. Only members whose standing is silent are missing.
+// see [Member.Held]. Only members whose standing is silent are missing. A member that was once
+// dropped, because it died alone, was abandoned or was flapping, is never held until it has returned.
 //
 // A Guard belongs to the driver of a machine, which calls [Guard.Look] when members have
 // changed, and at the time that Look has returned. The zero value of a field means its default.
 type Guard struct {
+	hinged
+
 	// Share is the percentage of members that must be missing before a partition is suspected;
 	// default [GuardShare]. At least two members must be missing in any case. If Share is negative,
 	// no member is ever held.
@@ -30,8 +33,10 @@ type Guard struct {
 	ended time.Time // end of the last suspicion; members that went missing before it count as dead
 	lost  int
 	held  map[member.NodeID]bool
-	// released are the recent dead that were not held. A suspect that may still answer does not bring them back.
-	released map[member.NodeID]bool
+	// dropped are the members that [Member.Discovered] leaves out, apart from those that have left.
+	dropped map[member.NodeID]bool
+	// disputed are the dropped members that another node might hold, as of the last look.
+	disputed []member.NodeID
 }
 
 // Defaults of [Guard].
@@ -52,22 +57,72 @@ const (
 // Look examines all members. It reports whether the number of missing members, or the set of held
 // ones, has changed. next is when to call it again even if no member changes; zero means never.
 func (g *Guard) Look(now time.Time, members iter.Seq[*Member]) (changed bool, next time.Time) {
-	c := g.count(now, members)
-	many := c.missing >= 2 && c.missing*100 >= c.all*cmp.Or(g.Share, GuardShare) && g.Share >= 0
+	present, absent := g.survey(members)
+	changed, next = g.decide(now, present, absent)
+	for _, a := range absent {
+		if a.dead && !g.held[a.id] {
+			g.drop(a.id)
+		}
+	}
+	g.findDisputed(now, present, absent)
+	return changed, next
+}
+
+// absentee is a member whose standing is silent: it is a suspect, or dead without having crashed.
+type absentee struct {
+	id                member.NodeID
+	since             time.Time
+	dead, unreachable bool
+}
+
+// survey counts the members that are present, and lists those that are silent. It forgets that a member was dropped once
+// the member has returned.
+func (g *Guard) survey(members iter.Seq[*Member]) (present int, absent []absentee) {
+	before := g.dropped
+	g.dropped = nil
+	for m := range members {
+		dead := m.State == member.Dead
+		staysDropped := dead && (before[m.ID] || m.Standing != member.Silent)
+		if staysDropped || m.Abandoned || m.Flapping {
+			g.drop(m.ID)
+		}
+		switch m.Standing {
+		case member.Ended, member.Replaced:
+		case member.Present:
+			present++
+		default:
+			absent = append(absent, absentee{m.ID, m.Since, dead, m.Unreachable})
+		}
+	}
+	return present, absent
+}
+
+func (g *Guard) drop(id member.NodeID) {
+	if g.dropped == nil {
+		g.dropped = make(map[member.NodeID]bool)
+	}
+	g.dropped[id] = true
+}
+
+// decide begins, continues or ends the suspicion of a partition. Its results are those of [Guard.Look].
+func (g *Guard) decide(now time.Time, present int, absent []absentee) (changed bool, next time.Time) {
+	began := g.began
+	if began.IsZero() {
+		began = g.firstDeath(now, absent)
+	}
+	c := g.count(began, absent)
+	many := g.isMany(c.missing, present+c.all)
 	switch {
 	case many:
 		g.low = time.Time{}
 	case g.low.IsZero():
 		g.low = now
 	}
-	if g.began.IsZero() {
-		if !many || c.fresh == 0 {
-			g.released = c.dead
-			return false, time.Time{}
-		}
-		g.began, g.released = now, nil
+	if g.began.IsZero() && (!many || c.fresh == 0) {
+		return false, time.Time{}
 	}
-	end := g.began.Add(cmp.Or(g.Limit, GuardLimit))
+	g.began = began
+	end := began.Add(g.limit())
 	if !many && g.low.Add(calm).Before(end) {
 		end = g.low.Add(calm)
 	}
@@ -76,48 +131,88 @@ func (g *Guard) Look(now time.Time, members iter.Seq[*Member]) (changed bool, ne
 		g.began, g.ended, g.lost, g.held = time.Time{}, now, 0, nil
 		return changed, time.Time{}
 	}
-	changed = c.lost != g.lost || !maps.Equal(c.dead, g.held)
-	g.lost, g.held = c.lost, c.dead
+	changed = c.lost != g.lost || !maps.Equal(c.held, g.held)
+	g.lost, g.held = c.lost, c.held
 	return changed, end
 }
 
-// tally is how many of the members are missing.
-type tally struct {
-	all     int // present, or silent and not dead since earlier
-	missing int // suspect, unreachable or dead
-	lost    int // of these, unreachable or dead
-	fresh   int // of these, not released
-	dead    map[member.NodeID]bool
+func (g *Guard) limit() time.Duration { return cmp.Or(g.Limit, GuardLimit) }
+
+func (g *Guard) isMany(missing, all int) bool {
+	return g.Share >= 0 && missing >= 2 && missing*100 >= all*cmp.Or(g.Share, GuardShare)
 }
 
-// count counts the members. A dead member counts if it died in the last minute. While a partition
-// is suspected, it counts if it died at most a minute before the suspicion began, or later.
-func (g *Guard) count(now time.Time, members iter.Seq[*Member]) tally {
-	from := cmp.Or(g.began, now).Add(-atOnce)
-	c := tally{dead: make(map[member.NodeID]bool)}
-	for m := range members {
-		dead, recent := m.State == member.Dead, m.Since.After(g.ended)
-		switch {
-		case m.Standing == member.Ended, m.Standing == member.Replaced:
-		case dead && (!recent || !m.Since.After(from)):
-		case m.Standing == member.Present, !recent:
-			c.all++
-		case !dead && !m.Unreachable:
-			c.all++
-			c.missing++
-		default:
-			c.all++
-			c.missing++
-			c.lost++
-			if !dead || !g.released[m.ID] {
-				c.fresh++
-			}
-			if dead {
-				c.dead[m.ID] = true
-			}
+// firstDeath returns when a suspicion would have begun that this node only now has reason for. That is usually now,
+// because each earlier death has led to a drop. A new node, however, finds members that have been dead for minutes. It
+// holds them for as long as the older nodes do.
+func (g *Guard) firstDeath(now time.Time, absent []absentee) time.Time {
+	first := now
+	for _, a := range absent {
+		mayBeHeld := a.dead && !g.dropped[a.id] && a.since.After(g.ended) && now.Sub(a.since) < g.limit()
+		if mayBeHeld && a.since.Before(first) {
+			first = a.since
+		}
+	}
+	return first
+}
+
+// tally is how many of the silent members count.
+type tally struct {
+	all     int // all but the members that have been dead since earlier
+	missing int // of these, the members that went silent after the last suspicion
+	lost    int // of these, unreachable or dead
+	fresh   int // of these, not dropped
+	held    map[member.NodeID]bool
+}
+
+// count counts the silent members for a suspicion that begins at some time. A dead member counts if it died at most a
+// minute before that, or later.
+func (g *Guard) count(began time.Time, absent []absentee) tally {
+	c := tally{held: make(map[member.NodeID]bool)}
+	for _, a := range absent {
+		recent := a.since.After(g.ended)
+		if a.dead && (!recent || began.Sub(a.since) >= atOnce) {
+			continue
+		}
+		c.all++
+		if !recent {
+			continue
+		}
+		c.missing++
+		if !a.dead && !a.unreachable {
+			continue
+		}
+		c.lost++
+		if g.dropped[a.id] {
+			continue
+		}
+		c.fresh++
+		if a.dead {
+			c.held[a.id] = true
 		}
 	}
 	return c
+}
+
+// findDisputed lists the dropped members that another node might hold. Whenever its suspicion began, such a node counts
+// no death that is older than the limit and a minute.
+func (g *Guard) findDisputed(now time.Time, present int, absent []absentee) {
+	g.disputed = nil
+	deaths := 0
+	for _, a := range absent {
+		switch {
+		case !a.dead:
+			present++
+		case now.Sub(a.since) < g.limit()+atOnce:
+			deaths++
+			if g.dropped[a.id] {
+				g.disputed = append(g.disputed, a.id)
+			}
+		}
+	}
+	if !g.isMany(deaths, present+deaths) {
+		g.disputed = nil
+	}
 }
 
 // Lost returns how many members went missing together; 0 if no partition is suspected.

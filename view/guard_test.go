@@ -24,7 +24,7 @@ func TestOnlySilentMembersAreHeld(t *testing.T) {
 	}
 }
 
-func TestASuspectDoesNotBringBackADeadMember(t *testing.T) {
+func TestASecondFailureDoesNotBringBackADeadMember(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	var members []*Member
 	for i := range 8 {
@@ -32,14 +32,14 @@ func TestASuspectDoesNotBringBackADeadMember(t *testing.T) {
 	}
 	var g Guard
 	for _, step := range []struct {
-		who   int
-		state member.State
-		held  int
-	}{{1, member.Dead, 0}, {2, member.Suspect, 0}, {2, member.Alive, 0}, {2, member.Suspect, 0}, {2, member.Dead, 2}} {
+		who        int
+		state      member.State
+		held, lost int
+	}{{1, member.Dead, 0, 0}, {2, member.Suspect, 0, 0}, {2, member.Alive, 0, 0}, {2, member.Suspect, 0, 0}, {2, member.Dead, 1, 2}} {
 		now = now.Add(time.Second)
 		members[step.who].State, members[step.who].Since = step.state, now
 		members[step.who].Standing = census.Signs{State: step.state}.Standing()
-		if g.Look(now, slices.Values(members)); g.Held() != step.held || g.Lost() != step.held {
+		if g.Look(now, slices.Values(members)); g.Held() != step.held || g.Lost() != step.lost || g.Holds(members[1].ID) {
 			t.Errorf("%+v: %d are held and %d lost", step, g.Held(), g.Lost())
 		}
 	}

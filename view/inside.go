@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/hinge"
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // inside has what package internal/door offers beyond the API.
@@ -13,7 +14,7 @@ type inside struct{}
 
 type hinged = hinge.To[inside]
 
-var _ = Facts{}.hinged // only other packages use it, which the linter cannot see
+var _, _ = Facts{}.hinged, Guard{}.hinged // only other packages use it, which the linter cannot see
 
 func (inside) FactsAfter(s FactSnapshot, key string) iter.Seq[Fact] { return factsAfter(s, key) }
 
@@ -29,3 +30,9 @@ func (inside) Rewriting(f Facts) Facts {
 	f.rewrites = true
 	return f
 }
+
+// Drop makes a guard stop holding a dead member, from its next look on.
+func (inside) Drop(g *Guard, id member.NodeID) { g.drop(id) }
+
+// Disputed returns the members that a guard has dropped, and that another node might hold.
+func (inside) Disputed(g *Guard) []member.NodeID { return g.disputed }

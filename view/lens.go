@@ -7,6 +7,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Lens converts what a machine of the core knows and reports to the types of this package. It
@@ -68,7 +69,8 @@ func (l Lens) Event(at time.Time, e *core.Event) (Event, bool) {
 func (l Lens) UndampedEvent(at time.Time, e *core.Event) (Event, bool) {
 	kind, shown := eventKinds[e.Kind]
 	isMeta := kind == MetaSet || kind == MetaDeleted
-	if !shown || isMeta && catchup.OwnsKey(e.Key) {
+	isHidden := isMeta && (catchup.OwnsKey(e.Key) || e.Key == wire.DroppedKey)
+	if !shown || isHidden {
 		return Event{}, false
 	}
 	if kind == MetaOverdue && e.Done {

@@ -45,7 +45,8 @@ type Message struct {
 	// message.
 	Lagged int
 	// Missed is how many messages of the origin this node will never get, since no member has
-	// them any more; 0 for a message. Their topics are not known.
+	// them any more; 0 for a message. Their topics are not known. After a crash of this node, their
+	// origins and their number are not known either. Missed is then 1, and OriginID is zero.
 	Missed int
 }
 

@@ -9,7 +9,8 @@ type Outcome = wire.Outcome
 const (
 	// OK: the member did what it was asked for.
 	OK = wire.OutcomeOK
-	// Slow: the member did so too late to be of use.
+	// Slow: the member did so too late to be of use. Reports of Slow alone never make a member
+	// degraded. They count only when a node that has seen it fail asks for other opinions.
 	Slow = wire.OutcomeSlow
 	// Failing: the member did not, for a reason on its side. A request that was itself wrong
 	// counts as OK.

@@ -175,6 +175,10 @@ const LoadingKey = "hearsay/loading"
 // FoundingKey is the key of metadata under which a node says which cluster's data it has, and whether all of it.
 const FoundingKey = "hearsay/founding"
 
+// DroppedKey is the key of metadata under which a node lists the dead members that it does not hold during a suspected
+// partition. The core treats it like any other key; see internal/observer.
+const DroppedKey = "hearsay/dropped"
+
 // Advert announces a new version of an owner's metadata, in place of a [MetaWrite] that is too large
 // for a datagram. A receiver that lacks it asks the sender by [Want].
 type Advert struct {

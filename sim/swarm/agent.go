@@ -6,6 +6,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+	"github.com/hearsay-gossip/hearsay/internal/observer"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -27,8 +28,9 @@ type agent struct {
 	following  bool         // see follow
 	hostsUntil time.Time    // see awaitHosts; zero until the node is loaded
 	events     []view.Event // that wait for the catalogue
-	regard     bool         // the guard against partitions has to look at the members
-	timers     [2]time.Time // for the catalogue, and for that guard
+	delivering bool         // a call of deliver is scheduled or under way
+	observer   *observer.Observer
+	timers     [2]time.Time // for the catalogue, and for the observer
 }
 
 // newAgent returns the agent of a node that has just started. Its clock begins as the wall clock, and
@@ -40,6 +42,7 @@ func newAgent(p *play, slot int) *agent {
 		ID: p.c.ID(slot), Machine: p.c.Machine(slot), Guard: new(view.Guard),
 		Wall: func(t member.Time) time.Time { return zero.Add(time.Duration(t)) },
 	}
+	a.observer = observer.New(a.lens, a.queue)
 	return a
 }
 
@@ -107,43 +110,39 @@ const eventDelay = 10 * time.Millisecond
 // hear queues the events of a step of the node.
 func (a *agent) hear(out *core.Output) {
 	for i := range out.Events {
-		if e, shown := a.lens.UndampedEvent(a.now(), &out.Events[i]); shown {
-			a.regard = a.regard || e.Kind != view.MetaSet && e.Kind != view.MetaDeleted
-			a.queue(e)
-		}
+		a.observer.Note(a.now(), &out.Events[i])
+	}
+	if a.observer.Poll(a.now()) {
+		a.deliverSoon()
 	}
 	a.follow()
 }
 
 func (a *agent) queue(e view.Event) {
-	if a.events = append(a.events, e); len(a.events) == 1 {
+	a.events = append(a.events, e)
+	a.deliverSoon()
+}
+
+func (a *agent) deliverSoon() {
+	if !a.delivering {
+		a.delivering = true
 		a.later(eventDelay, a.deliver)
 	}
 }
 
 // deliver hands the waiting events to the catalogue, one in each step.
 func (a *agent) deliver() {
-	if a.regard {
-		a.lookForPartition()
+	a.observer.Settle(a.now())
+	if in := a.observer.Write(); in != nil {
+		a.c.Step(a.slot, in)
 	}
 	for len(a.events) > 0 {
 		e := a.events[0]
 		a.events = a.events[1:]
 		a.step(func(m *services.Machine) { m.OnEvent(a, &e) })
 	}
-}
-
-func (a *agent) lookForPartition() {
-	a.regard = false
-	all := a.Members()
-	changed, next := a.lens.Guard.Look(a.now(), func(yield func(*view.Member) bool) {
-		for i := 0; i < len(all) && yield(&all[i]); i++ {
-		}
-	})
-	if changed {
-		a.queue(view.Event{Kind: view.PartitionSuspected})
-	}
-	a.at(&a.timers[1], next, a.lookForPartition)
+	a.delivering = false
+	a.at(&a.timers[1], a.observer.Deadline(), a.deliver)
 }
 
 // follow lets the catalogue catch up with a node that has become loaded, as package agent/catalog does.
@@ -197,7 +196,5 @@ func (a *agent) LookupID(id member.NodeID) (view.Member, bool) { return a.lens.L
 
 // LastMetaOf implements [services.Cluster].
 func (a *agent) LastMetaOf(id member.NodeID) map[string][]byte {
-	all := make(map[string][]byte)
-	a.lens.Machine.EachMeta(id, func(key string, value []byte) { all[key] = value })
-	return all
+	return observer.MetaOf(a.lens.Machine, id)
 }

@@ -29,7 +29,7 @@ func (d *discovery) look(slot int, out *services.Output) {
 	}
 	d.oracle.Serves(slot, usable)
 	d.save(h, out)
-	settled := len(a.events) == 0 && !a.regard
+	settled := len(a.events) == 0 && !a.delivering
 	if !settled && !slices.Contains(out.Changed, services.TopicServices()) {
 		return
 	}

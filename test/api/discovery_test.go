@@ -34,6 +34,9 @@ func TestDiscoveryKeepsWhoFailedTogether(t *testing.T) {
 		if n := len(found.Members()); n != 8 || found.Held() != 4 || nodes[0].Stats().Held != 4 {
 			t.Errorf("%d members are discovered, %d of them held", n, found.Held())
 		}
+		if available := nodes[0].AvailableMembers(); len(available) != 4 || !available[0].Self {
+			t.Errorf("%+v are available, want this node and the three that run", available)
+		}
 		if m, known := found.LookupID(nodes[7].Self().ID); !known || m.State != member.Suspect || !m.Held {
 			t.Errorf("discovery shows a silent member as %+v, %v, want a held suspect", m, known)
 		}

@@ -3,7 +3,6 @@ package driver
 import (
 	"context"
 	"iter"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/core/freshness"
 	"github.com/hearsay-gossip/hearsay/core/sorted"
+	"github.com/hearsay-gossip/hearsay/internal/observer"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -243,8 +243,4 @@ func (d *Driver) Freshness() view.Freshness {
 
 // MetaOf returns a copy of what a member publishes, or of what it published when it was last
 // heard of.
-func (l *Loop) MetaOf(id member.NodeID) map[string][]byte {
-	all := make(map[string][]byte, l.Machine.MetaCount(id))
-	l.Machine.EachMeta(id, func(key string, value []byte) { all[key] = slices.Clone(value) })
-	return all
-}
+func (l *Loop) MetaOf(id member.NodeID) map[string][]byte { return observer.MetaOf(l.Machine, id) }

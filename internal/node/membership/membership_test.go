@@ -45,7 +45,7 @@ func read(t testing.TB, nodes int) *reader {
 	}
 	r.Publisher = New(Config{
 		Lens: r.lens, Log: &eventlog.Log{Logger: slog.New(slog.DiscardHandler)}, Latest: &r.latest, Events: &r.feed,
-		Now: func() core.Time { return core.Time(r.cluster.Clock(0)) },
+		Now: func() core.Time { return core.Time(r.cluster.Clock(0)) }, Step: func(in core.Input) { r.cluster.Step(0, in) },
 	})
 	return r
 }
@@ -165,20 +165,30 @@ func TestManyEventsDoNotWaitForTheNextSnapshot(t *testing.T) {
 
 // A time that has passed would make the loop of the node spin, and in virtual time for ever.
 func TestFlushAsksForALaterTimeWhenAHoldEndsSoonAfterASnapshot(t *testing.T) {
-	r := read(t, 2)
-	r.next = r.cfg.Now() // the burst is used up
-	r.Emit(view.Event{Kind: view.Updated, Member: r.latest.Load().Self()})
-	r.Flush(r.cfg.Now())
-	r.cluster.Run(interval / 2)
+	r := read(t, 4)
+	r.lens.Guard.Limit = 20 * time.Second
+	for i := 1; i < 4; i++ {
+		r.cluster.Start(i, 0)
+	}
+	r.run(20 * time.Second)
+	r.cluster.Kill(2)
+	r.cluster.Kill(3)
+	r.until(t, 2, member.Dead)
+	r.run(time.Second)
+	end := core.Time(r.observer.Deadline().Sub(sim.Birth()))
+	if r.lens.Guard.Held() == 0 {
+		t.Fatal("nobody is held")
+	}
+	r.cluster.Run(end.Sub(r.cfg.Now()))
 	now := r.cfg.Now()
-	r.nextGuard = now
+	r.next = now.Add(interval) // the burst is used up
 	due := r.Flush(now)
 	if due <= now || due != r.next {
 		t.Fatalf("at %v the next flush is due at %v, want %v", now, due, r.next)
 	}
 	r.cluster.Run(due.Sub(now))
-	if due := r.Flush(r.cfg.Now()); due != member.Never {
-		t.Errorf("the hold is over, and a flush is due at %v", due)
+	if due := r.Flush(r.cfg.Now()); due <= r.cfg.Now() || r.lens.Guard.Held() > 0 {
+		t.Errorf("at %v the next flush is due at %v, and %d members are held", r.cfg.Now(), due, r.lens.Guard.Held())
 	}
 }
 

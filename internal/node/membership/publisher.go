@@ -9,6 +9,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/node/eventlog"
 	"github.com/hearsay-gossip/hearsay/internal/node/feed"
+	"github.com/hearsay-gossip/hearsay/internal/observer"
+	"github.com/hearsay-gossip/hearsay/internal/placement"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -20,19 +22,21 @@ type Config struct {
 	Log    *eventlog.Log    // gets all events about members
 	Latest *atomic.Pointer[Snapshot]
 	Events *feed.Subscribers[view.Event]
+	Step   func(core.Input) // gives the machine an input, and passes its events to [Publisher.Note]
 }
 
 // Publisher replaces the latest snapshot when members have changed, and delivers the events that
 // applications see.
 type Publisher struct {
-	cfg Config
+	cfg      Config
+	observer *observer.Observer
 
-	events    feed.Batch[view.Event] // delivered after the next snapshot is published
-	outdated  outdated
-	turn      int                             // the row that was read again last
-	next      core.Time                       // no snapshot is published before, unless by Publish
-	nextGuard core.Time                       // when to check again which members are held
-	hidden    map[member.NodeID]*hiddenMember // members that are not shown yet
+	events   feed.Batch[view.Event] // delivered after the next snapshot is published
+	outdated outdated
+	edition  uint64                          // of the latest snapshot
+	turn     int                             // the row that was read again last
+	next     core.Time                       // no snapshot is published before, unless by Publish
+	hidden   map[member.NodeID]*hiddenMember // members that are not shown yet
 }
 
 // outdated says what is wrong in the latest snapshot.
@@ -70,7 +74,8 @@ const (
 
 // New returns a publisher that has published the first snapshot.
 func New(cfg Config) *Publisher {
-	p := &Publisher{cfg: cfg, events: feed.NewBatch(cfg.Events, 2), nextGuard: member.Never}
+	p := &Publisher{cfg: cfg, events: feed.NewBatch(cfg.Events, 2)}
+	p.observer = observer.New(cfg.Lens, p.Emit)
 	p.Publish()
 	return p
 }
@@ -82,7 +87,9 @@ func (p *Publisher) wall() time.Time { return p.cfg.Lens.Wall(p.cfg.Now()) }
 // while a cluster of 1,000 forms, the others would be most of the work.
 func (p *Publisher) Publish() {
 	now, old, machine := p.cfg.Now(), p.cfg.Latest.Load(), p.cfg.Lens.Machine
-	s := &Snapshot{at: p.wall(), rows: make([]*row, 0, machine.Len())}
+	heldChanged := p.observer.Settle(p.wall())
+	p.edition++
+	s := &Snapshot{at: p.wall(), edition: p.edition, rows: make([]*row, 0, machine.Len()), tables: p.observer.Tables()}
 	if old != nil && !p.outdated.all {
 		s.rows, s.count, s.places = append(s.rows, old.rows...), old.count, old.places
 	} else {
@@ -109,7 +116,7 @@ func (p *Publisher) Publish() {
 		s.hidden[id] = true
 	}
 	p.outdated = outdated{read: p.outdated.read}
-	if p.guard(s) {
+	if heldChanged {
 		p.reread(s)
 	}
 	p.cfg.Latest.Store(s)
@@ -145,9 +152,7 @@ func (p *Publisher) rereadSome(s *Snapshot) {
 // events. It returns when to call it again, which is always after now.
 func (p *Publisher) Flush(now core.Time) core.Time {
 	due := p.showHidden(now)
-	// Members that died long ago are added without an event.
-	added := p.cfg.Lens.Machine.Len() != len(p.cfg.Latest.Load().rows)
-	p.outdated.any = p.outdated.any || added || now >= p.nextGuard
+	p.outdated.any = p.observer.Poll(p.wall()) || p.outdated.any
 	// Once more events wait than there are members, keeping them costs more than a snapshot.
 	crowded := p.events.Len() > max(p.cfg.Lens.Machine.Len(), waitingMin)
 	if p.outdated.any && now < p.next && !crowded {
@@ -158,7 +163,22 @@ func (p *Publisher) Flush(now core.Time) core.Time {
 		p.next = min(max(p.next, now.Add(-(burst-1)*interval)), now).Add(pause(p.cfg.Now().Sub(now)))
 	}
 	p.events.Deliver()
-	return min(due, p.nextGuard)
+	if in := p.observer.Write(); in != nil {
+		p.cfg.Step(in)
+		return now.Add(interval) // for the events of that step
+	}
+	if next := p.observer.Deadline(); !next.IsZero() {
+		due = min(due, core.Time(next.Sub(p.cfg.Lens.Wall(0))))
+	}
+	return due
+}
+
+// Refresh makes the snapshots include the table for some keys, and publishes a snapshot if the latest one is outdated.
+func (p *Publisher) Refresh(keys placement.Keys) {
+	p.observer.Watch(keys)
+	if p.observer.Poll(p.wall()) {
+		p.Publish()
+	}
 }
 
 // Deliver publishes a snapshot, and delivers the events, however recent the last one is.
@@ -174,36 +194,12 @@ func pause(took time.Duration) time.Duration {
 	return min(max(intervalShare*took, interval), intervalMax)
 }
 
-// guard tells the subscribers when a partition is suspected, when it no longer is, and when the
-// number of missing members changes. It reports whether one of these has happened.
-func (p *Publisher) guard(s *Snapshot) bool {
-	if s.count[member.Suspect]+s.count[member.Dead] < 2 && p.nextGuard == member.Never {
-		return false // one member is no partition, and the guard would read all of them
-	}
-	changed, next := p.cfg.Lens.Guard.Look(p.wall(), s.each)
-	p.nextGuard = member.Never
-	if !next.IsZero() {
-		p.nextGuard = core.Time(next.Sub(p.cfg.Lens.Wall(0)))
-	}
-	if !changed {
-		return false
-	}
-	e := view.Event{Kind: view.PartitionSuspected, Time: p.wall(), Count: p.cfg.Lens.Guard.Lost()}
-	if e.Count == 0 {
-		e.Kind = view.PartitionOver
-	}
-	p.Emit(e)
-	return true
-}
-
 // Note takes an event that the machine has just reported.
 func (p *Publisher) Note(e *core.Event) {
 	if e.Kind == effect.MemberForgotten {
 		p.outdated.any, p.outdated.all = true, true
 	}
-	if shown, ok := p.cfg.Lens.UndampedEvent(p.wall(), e); ok {
-		p.Emit(shown)
-	}
+	p.observer.Note(p.wall(), e)
 }
 
 // Emit queues an event for the subscribers. They get it when the snapshot that shows its effect

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"weak"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/placement"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -17,9 +19,12 @@ import (
 // Snapshot is the membership at one moment. It never changes. Its lists and its index are made when
 // they are first asked for.
 type Snapshot struct {
-	rows  []*row // this node first; snapshots share those of members that have not changed
-	at    time.Time
-	count [member.Left + 1]int // by state
+	rows []*row // this node first; snapshots share those of members that have not changed
+	at   time.Time
+	// edition is higher in each later snapshot.
+	edition uint64
+	tables  map[placement.Keys]placement.Table
+	count   [member.Left + 1]int // by state
 	// hidden are members whose metadata is on its way; see [hiddenMember]. nil: there are none.
 	hidden map[member.NodeID]bool
 
@@ -29,6 +34,7 @@ type Snapshot struct {
 
 	discovering sync.Once
 	discovered  []view.Member
+	available   []view.Member // shares discovered unless a member is held
 
 	indexing sync.Once
 	byName   map[string]*row
@@ -96,9 +102,27 @@ func (s *Snapshot) Discovered() []view.Member {
 				s.discovered = append(s.discovered, m)
 			}
 		}
+		s.available = s.discovered
+		if slices.ContainsFunc(s.discovered, isHeld) {
+			s.available = slices.DeleteFunc(slices.Clone(s.discovered), isHeld)
+		}
 	})
 	return s.discovered
 }
+
+func isHeld(m view.Member) bool { return m.Held }
+
+// Available is [Snapshot.Discovered] without the members that are held.
+func (s *Snapshot) Available() []view.Member {
+	s.Discovered()
+	return s.available
+}
+
+// Edition returns a number that no other snapshot of the node has.
+func (s *Snapshot) Edition() uint64 { return s.edition }
+
+// Table returns the zones and weights of the members, or nil before [Publisher.Refresh] was called with these keys.
+func (s *Snapshot) Table(keys placement.Keys) placement.Table { return s.tables[keys] }
 
 // Lookup returns the member that has a name; of several the one that comes first by
 // [view.NamedBefore].
@@ -157,24 +181,6 @@ func (s *Snapshot) index() {
 			}
 		}
 	})
-}
-
-// each visits all members, hidden ones included, with only the fields that the guard reads. A member is valid
-// until the next one.
-func (s *Snapshot) each(visit func(*view.Member) bool) {
-	var m view.Member
-	for _, r := range s.rows {
-		rest := r.rest.Value()
-		m.State, m.Standing, m.Unreachable, m.Since = rest.state, rest.standing, rest.unreachable, time.Unix(0, r.since)
-		if m.State == member.Alive {
-			m.Standing = member.Present
-		} else {
-			m.ID = r.record.ID()
-		}
-		if !visit(&m) {
-			return
-		}
-	}
 }
 
 // set puts the present state of a member into the snapshot. If the state has not changed, this
