@@ -57,6 +57,10 @@ func New(node *hearsay.Node) (*Services, error) {
 	if err != nil {
 		return nil, err
 	}
+	go func() {
+		<-node.Done()
+		c.Close()
+	}()
 	return &Services{c, true}, nil
 }
 
@@ -64,7 +68,7 @@ func New(node *hearsay.Node) (*Services, error) {
 // package agent.
 func With(c *catalog.Catalog) *Services { return &Services{c, false} }
 
-// Close ends the calls that wait. Registered services stay until the node leaves.
+// Close ends the calls that wait, as the end of the node does. Registered services stay until the node leaves.
 func (s *Services) Close() {
 	if s.owned {
 		s.catalog.Close()
@@ -175,8 +179,8 @@ func (s *Services) Names() []string {
 	return names
 }
 
-// Watch returns the result of [Services.Find] now and whenever it changes, until ctx ends. It
-// begins when the node has the catalogue of its cluster, so that no service seems to be without
+// Watch returns the result of [Services.Find] now and whenever it changes, until ctx ends or the
+// node stops. It begins when the node has the catalogue of its cluster, so that no service seems to be without
 // instances at the start. A slow reader may miss results, but never the last one.
 func (s *Services) Watch(ctx context.Context, name string, tags ...string) iter.Seq[[]Instance] {
 	return func(yield func([]Instance) bool) {
