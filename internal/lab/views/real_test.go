@@ -1,0 +1,242 @@
+package views
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/discover"
+	"github.com/hearsay-gossip/hearsay/ring"
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/transport/mem"
+)
+
+// realHosts run real nodes on a network in memory.
+type realHosts struct {
+	w       *world
+	t       *testing.T
+	network *mem.Network
+	began   time.Time
+	dirs    []string // by host
+	starts  int
+	away    sync.Map // for each address, cut or powerOff
+	loops   sync.Map // the loops that have not ended
+	ending  sync.WaitGroup
+}
+
+// loop is a range over a sequence of a node.
+type loop struct {
+	name    string
+	program *program
+}
+
+func playReal(t *testing.T, s story) map[string]string {
+	w := newWorld(s)
+	synctest.Test(t, func(t *testing.T) {
+		h := &realHosts{w: w, t: t, began: time.Now(), dirs: make([]string, s.hosts)}
+		delay := time.Millisecond
+		if s.far {
+			delay = 20 * time.Millisecond
+		}
+		h.network = mem.NewNetwork(mem.Options{
+			Latency: func(_, _ netip.AddrPort) time.Duration { return delay },
+			Ignore:  h.apart,
+			Lose: func(from, to netip.AddrPort, _ []byte) bool {
+				return h.apart(from, to) || (s.far && rand.IntN(20) == 0)
+			},
+		})
+		w.hosts = h
+		w.play()
+		h.ending.Wait()
+		h.away.Clear()
+		time.Sleep(time.Minute) // for the relays of streams
+	})
+	return w.broken
+}
+
+func (h *realHosts) apart(a, b netip.AddrPort) bool {
+	x, _ := h.away.Load(a)
+	y, _ := h.away.Load(b)
+	return x != y || x == powerOff
+}
+
+func (h *realHosts) start(p *program) {
+	h.starts++
+	name, run, place := fmt.Sprint("n", p.host), h.starts, 0
+	switch h.w.restarts {
+	case withDisk:
+		run = 0
+		if h.dirs[p.host] == "" {
+			h.dirs[p.host] = h.t.TempDir()
+		}
+	case newName:
+		name, place = fmt.Sprint(name, "-", run), run
+	case sameName:
+	}
+	addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(place), byte(p.host + 1)}), hearsay.DefaultPort)
+	h.away.Delete(addr)
+	cfg := hearsay.Config{
+		Name: name, Meta: metaOf(&h.w.story, p.host), DataDir: h.dirs[p.host], RandomSeed: h.w.seed<<8 + uint64(h.starts),
+		Identity: seal.IdentityFromSeed([32]byte{byte(p.host), byte(run), byte(h.w.seed)}), Ring: seal.DevRing("views"),
+		Logger: slog.New(slog.DiscardHandler), Transport: relaying{must(h.network.Listen(addr)), h},
+	}
+	for _, other := range h.w.running() { // as the name of a service in DNS would give them
+		if other != p {
+			cfg.Seeds = append(cfg.Seeds, other.Self().Addr.String())
+		}
+	}
+	p.ctx = h.t.Context()
+	cfg.Subscribe = func(n *hearsay.Node) {
+		p.begin(n, func(changed func(before, after *ring.Ring)) *ring.Keeper {
+			return must(ring.Follow(p.ctx, n, ringOptions, changed))
+		})
+	}
+	must(hearsay.Start(p.ctx, cfg))
+	h.run(p, "WaitReady", func() {
+		if p.WaitReady(p.ctx) == nil {
+			p.onReady()
+		}
+	})
+}
+
+// run runs a loop that must end with its node.
+func (h *realHosts) run(p *program, name string, f func()) {
+	l := &loop{name, p}
+	h.loops.Store(l, nil)
+	go func() {
+		defer h.loops.Delete(l)
+		f()
+	}()
+}
+
+func (h *realHosts) stop(p *program, verb string) {
+	node := p.AnyNode.(*hearsay.Node)
+	switch verb {
+	case leave:
+		_ = node.Shutdown(p.ctx) // it fails behind a partition
+	case powerOff:
+		h.away.Store(node.Self().Addr, powerOff)
+		h.loseUnsaved(p.host)
+	case kill:
+		h.loseUnsaved(p.host)
+	}
+	if err := node.Close(); err != nil {
+		h.t.Error(err)
+	}
+	h.ending.Go(func() {
+		time.Sleep(5 * time.Minute) // stalled handlers may go on for a while
+		for key := range h.loops.Range {
+			if l := key.(*loop); l.program == p {
+				p.breach(l.name + " ends with its node")
+			}
+		}
+		p.services.Close()
+	})
+}
+
+// loseUnsaved gives a host a copy of its data directory as it is now, so that the last save of its node is lost.
+func (h *realHosts) loseUnsaved(host int) {
+	if h.dirs[host] == "" {
+		return
+	}
+	synctest.Wait()
+	copied := h.t.TempDir()
+	err := os.CopyFS(copied, os.DirFS(h.dirs[host]))
+	err = errors.Join(err, filepath.WalkDir(copied, func(path string, _ fs.DirEntry, err error) error {
+		return errors.Join(err, os.Chmod(path, 0o700))
+	}))
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	h.dirs[host] = copied
+}
+
+func (h *realHosts) setCut(p *program, isCut bool) {
+	if isCut {
+		h.away.Store(p.Self().Addr, cut)
+	} else {
+		h.away.Delete(p.Self().Addr)
+	}
+}
+
+func (h *realHosts) pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+func (h *realHosts) elapsed() time.Duration { return time.Since(h.began) }
+
+func (h *realHosts) watch(p *program, seen *picture) {
+	h.run(p, "Facts.Watch", func() {
+		for c := range p.facts.Watch(p.ctx, "") {
+			p.handle(seen, func() { p.onChange(seen, &c) })
+		}
+	})
+	h.run(p, "Services.Watch", func() {
+		for found := range p.services.Watch(p.ctx, "web") {
+			p.handle(seen, func() { seen.services = append([]discover.Instance{}, found...) })
+		}
+	})
+}
+
+func (h *realHosts) stall(p *program) {
+	if h.w.slow && rand.IntN(10) == 0 && p.stalls.Add(1) <= 10 {
+		p.stalled.Add(1)
+		time.Sleep(10 * time.Second)
+		p.stalled.Add(-1)
+	}
+}
+
+// relaying is a transport whose open streams hang in a partition, unlike those of package mem.
+type relaying struct {
+	*mem.Transport
+	hosts *realHosts
+}
+
+// relayed is the near end of a stream, with the addresses of the stream behind the relay.
+type relayed struct {
+	net.Conn
+	far net.Conn
+}
+
+func (r relayed) LocalAddr() net.Addr  { return r.far.LocalAddr() }
+func (r relayed) RemoteAddr() net.Addr { return r.far.RemoteAddr() }
+
+func (r relaying) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	far, err := r.Transport.Dial(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	near, middle := net.Pipe()
+	go r.relay(middle, far, to)
+	go r.relay(far, middle, to)
+	return relayed{near, far}, nil
+}
+
+func (r relaying) relay(from io.Reader, onward io.WriteCloser, peer netip.AddrPort) {
+	defer onward.Close()
+	buffer := make([]byte, 4096)
+	for {
+		n, err := from.Read(buffer)
+		for r.hosts.apart(r.Addr(), peer) {
+			time.Sleep(time.Second)
+		}
+		if err != nil {
+			return
+		}
+		_, _ = onward.Write(buffer[:n]) // the other relay notices a closed stream
+	}
+}

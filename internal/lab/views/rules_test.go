@@ -1,0 +1,329 @@
+package views
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/discover"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/ring"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// hosts run real or simulated nodes.
+type hosts interface {
+	// start starts a node, and calls [program.begin] and later [program.onReady].
+	start(p *program)
+	// stop ends a node in the way of a verb.
+	stop(p *program, verb string)
+	setCut(p *program, isCut bool)
+	// pass lets time pass, and returns when all handlers have run or are stalled.
+	pass(d time.Duration)
+	elapsed() time.Duration
+
+	// watch follows the KV store and the service "web" into a picture, as far as these nodes can.
+	watch(p *program, seen *picture)
+	// stall may let a handler take long.
+	stall(p *program)
+}
+
+// world is one play of a story.
+type world struct {
+	story
+	hosts    hosts
+	programs []*program    // by host; nil while the host is down
+	inboxes  []*inbox      // by host
+	crashes  []int         // by host, how often it has lost its unsaved data
+	cutOff   []bool        // by host
+	changed  time.Duration // the time of the last step
+	sent     int
+	debts    []debt
+
+	mu     sync.Mutex
+	broken map[string]string // the first breach of each rule
+}
+
+// debt is a broadcast that an inbox must get, unless it gets a marker or the sender stops.
+type debt struct {
+	text    string
+	sender  *program
+	inbox   *inbox
+	markers int // that the inbox had when the message was sent
+}
+
+func newWorld(s story) *world {
+	n := s.hosts
+	return &world{
+		story: s, broken: map[string]string{},
+		programs: make([]*program, n), inboxes: make([]*inbox, n), crashes: make([]int, n), cutOff: make([]bool, n),
+	}
+}
+
+func (w *world) breach(rule, what string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.broken[rule] == "" {
+		w.broken[rule] = fmt.Sprintf("at %v, %s", w.hosts.elapsed(), strings.TrimSpace(what))
+	}
+}
+
+// The times after the last change by which the nodes of a healthy network must agree.
+const (
+	ringsAgree = 45 * time.Second
+	allAgree   = 2 * time.Minute
+	holdsEnd   = 12 * time.Minute
+)
+
+func (w *world) play() {
+	for host := range w.story.hosts {
+		w.do(step{start, host, 100 * time.Millisecond})
+	}
+	w.hosts.pass(5 * time.Second)
+	for _, s := range w.steps {
+		w.do(s)
+	}
+	for host := range w.story.hosts {
+		if w.cutOff[host] {
+			w.do(step{heal, host, 0})
+		}
+	}
+	w.wait(allAgree)
+	w.checkAgreement()
+	w.checkMessages()
+	if slices.ContainsFunc(w.running(), func(p *program) bool { return len(p.LiveMembers()) != len(p.AvailableMembers()) }) {
+		w.wait(holdsEnd - allAgree)
+	}
+	for _, p := range w.running() {
+		if i := slices.IndexFunc(p.LiveMembers(), func(m hearsay.Member) bool { return m.Held }); i >= 0 {
+			p.breach("a hold ends after ten minutes", p.LiveMembers()[i].Name, "is held")
+		}
+		w.hosts.stop(p, closing)
+	}
+}
+
+func (w *world) do(s step) {
+	p := w.programs[s.host]
+	switch {
+	case p == nil && s.verb == start:
+		w.start(s.host)
+	case p == nil || s.verb == start:
+	case s.verb == cut || s.verb == heal:
+		w.cutOff[s.host] = s.verb == cut
+		w.hosts.setCut(p, s.verb == cut)
+	case deeds[s.verb] != nil:
+		deeds[s.verb](p, w.hosts.elapsed().String())
+	default:
+		w.programs[s.host], w.cutOff[s.host] = nil, false
+		if s.verb == kill || s.verb == powerOff {
+			w.crashes[s.host]++
+		}
+		w.hosts.stop(p, s.verb)
+	}
+	w.changed = w.hosts.elapsed()
+	w.wait(s.then)
+}
+
+func (w *world) start(host int) {
+	if w.inboxes[host] == nil || w.restarts != withDisk {
+		w.inboxes[host], w.crashes[host] = &inbox{got: map[string]bool{}, last: map[hearsay.MessageID]uint64{}}, 0
+	}
+	w.programs[host] = &program{w: w, host: host, inbox: w.inboxes[host]}
+	w.hosts.start(w.programs[host])
+}
+
+// wait lets time pass, and checks the rules every 45 s and at the end.
+func (w *world) wait(d time.Duration) {
+	for {
+		part := min(d, ringsAgree)
+		w.hosts.pass(part)
+		if part >= time.Second {
+			w.checkPictures()
+		}
+		if w.hosts.elapsed()-w.changed >= ringsAgree && !slices.Contains(w.cutOff, true) {
+			w.checkRings()
+		}
+		if d -= part; d == 0 {
+			return
+		}
+	}
+}
+
+func (w *world) running() []*program {
+	return slices.DeleteFunc(slices.Clone(w.programs), func(p *program) bool { return p == nil })
+}
+
+func (w *world) ready() []*program {
+	return slices.DeleteFunc(w.running(), func(p *program) bool { return !p.ready.Load() })
+}
+
+// difference is a breach of a rule that may be transient.
+type difference struct {
+	rule      string
+	program   *program
+	got, want string
+}
+
+type differences []difference
+
+func (all *differences) compare(rule string, p *program, got, want any) {
+	if d := (difference{rule, p, fmt.Sprint(got), fmt.Sprint(want)}); d.got != d.want {
+		*all = append(*all, d)
+	}
+}
+
+// check reports the differences that are still the same two seconds later. Those are not due to a packet or an event
+// that is on its way.
+func (w *world) check(find func(*differences)) {
+	var before, after differences
+	if find(&before); len(before) == 0 {
+		return
+	}
+	w.hosts.pass(2 * time.Second)
+	find(&after)
+	for _, d := range after {
+		if slices.Contains(before, d) {
+			d.program.breach(d.rule, d.got, "want", d.want)
+		}
+	}
+}
+
+// checkPictures checks that subscriptions and derived views give what reads give.
+func (w *world) checkPictures() {
+	w.check(func(all *differences) {
+		for _, p := range w.running() {
+			all.compare("Keeper.Ring is the ring of the present members", p, describe(p.keeper.Ring()), p.wantedRing())
+			all.compare("AvailableMembers begins with the node itself", p, p.AvailableMembers()[0].Self, true)
+			for _, m := range p.AvailableMembers() {
+				listed, _ := p.LookupID(m.ID)
+				all.compare("AvailableMembers has no member that Send refuses", p, listed.Live(), true)
+			}
+			if p.stalled.Load() == 0 {
+				p.comparePicture(all)
+			}
+		}
+	})
+}
+
+func (p *program) comparePicture(all *differences) {
+	p.mu.Lock()
+	if p.reported != nil {
+		all.compare("callbacks reach the present ring", p, describe(p.reported), describe(p.keeper.Ring()))
+	}
+	p.mu.Unlock()
+	seen := p.picture
+	seen.mu.Lock()
+	defer seen.mu.Unlock()
+	live, meta := p.readMembers()
+	all.compare("events give the members", p, seen.live, live)
+	for id := range live {
+		all.compare("events give the metadata", p, fmt.Sprintf("%.20q", seen.meta[id]), fmt.Sprintf("%.20q", meta[id]))
+	}
+	all.compare("watching gives the facts", p, seen.facts, p.readFacts())
+	if seen.services != nil && p.services.Loading() == nil {
+		all.compare("Services.Watch gives what Find gives", p, seen.services, p.services.Find("web"))
+	}
+}
+
+// checkRings checks that all nodes name the same owners. The end of a hold counts as a change.
+func (w *world) checkRings() {
+	differing, got, want := w.compareRings()
+	if differing != nil && slices.ContainsFunc(differing.Members(), func(m hearsay.Member) bool { return mayEndHold(differing.Now(), &m) }) {
+		w.hosts.pass(ringsAgree)
+		differing, got, want = w.compareRings()
+	}
+	if differing != nil {
+		differing.breach("all nodes have one ring 45 s after the last change", got, "want", want)
+	}
+}
+
+// mayEndHold reports whether a member has been dead for about as long as it can be held.
+func mayEndHold(now time.Time, m *hearsay.Member) bool {
+	return m.State == member.Dead && (now.Sub(m.Since)-view.GuardLimit).Abs() < time.Minute
+}
+
+// compareRings returns a program whose ring differs from the first, or nil. Package ring makes an exception for flapping members.
+func (w *world) compareRings() (differing *program, got, want string) {
+	flapping := map[member.NodeID]bool{}
+	for _, p := range w.running() {
+		for _, m := range p.Members() {
+			flapping[m.ID] = flapping[m.ID] || m.Flapping
+		}
+	}
+	for i, p := range w.ready() {
+		r := p.keeper.Ring()
+		got = describe(r.With(slices.DeleteFunc(slices.Clone(r.Members()), func(m ring.Member) bool { return flapping[m.ID] })))
+		if i == 0 {
+			want = got
+		} else if got != want {
+			return p, got, want
+		}
+	}
+	return nil, "", ""
+}
+
+// checkAgreement checks that all nodes know who runs, and have the same data.
+func (w *world) checkAgreement() {
+	if len(w.ready()) == 0 { // the nodes with the cluster's data have stopped before a new node could sync from them
+		return
+	}
+	programs := w.running()
+	running := sortedNames(programs, func(p *program) string { return p.Self().Name })
+	w.check(func(all *differences) {
+		for _, p := range programs {
+			reachable := slices.Concat(p.AvailableMembers(), slices.DeleteFunc(slices.Clone(p.Members()), func(m hearsay.Member) bool { return !m.Flapping }))
+			all.compare("AvailableMembers lists those that run, unless they are flapping", p, sortedNames(reachable, func(m hearsay.Member) string { return m.Name }), running)
+			all.compare("Find lists those that run", p, sortedNames(p.services.Find("web"), func(i discover.Instance) string { return i.Node }), running)
+			all.compare("the leases are of those that run", p, slices.Collect(p.facts.Set("workers").All()), running)
+			all.compare("all nodes have the same facts", p, p.readFacts(), programs[0].readFacts())
+			for _, other := range programs {
+				id := other.Self().ID
+				all.compare("all nodes have the same metadata", p, fmt.Sprintf("%.20q", p.MetaOf(id)), fmt.Sprintf("%.20q", other.MetaOf(id)))
+			}
+		}
+	})
+}
+
+func sortedNames[T any](all []T, name func(T) string) (sorted []string) {
+	for _, x := range all {
+		sorted = append(sorted, name(x))
+	}
+	slices.Sort(sorted)
+	return sorted
+}
+
+// owe notes a broadcast for each node that is ready, and for each node that will restart with its disk.
+func (w *world) owe(sender *program, text string) {
+	for host, in := range w.inboxes {
+		p := w.programs[host]
+		isMember := p != nil && p.ready.Load()
+		if isMember || (p == nil && w.restarts == withDisk) {
+			in.mu.Lock()
+			w.debts = append(w.debts, debt{text, sender, in, in.markers})
+			in.mu.Unlock()
+		}
+	}
+}
+
+func (w *world) checkMessages() {
+	for _, p := range w.running() {
+		p.inbox.mu.Lock()
+		var lacking []string
+		for _, d := range w.debts {
+			senderRuns := w.programs[d.sender.host] == d.sender
+			if d.inbox == p.inbox && senderRuns && !p.inbox.got[d.text] && p.inbox.markers == d.markers {
+				lacking = append(lacking, d.text)
+			}
+		}
+		if len(lacking) > p.inbox.missed {
+			p.breach("a node gets each message, or a marker", "it lacks", lacking, "and was told of", p.inbox.missed)
+		}
+		if p.inbox.markers > w.crashes[p.host] {
+			p.breach("only a crash causes a marker without an origin", p.inbox.markers, "markers after", w.crashes[p.host], "crashes")
+		}
+		p.inbox.mu.Unlock()
+	}
+}
