@@ -86,6 +86,7 @@ type Config struct {
 	// GuardShare is the percentage of members that must go missing at once for [Node.Discovery]
 	// to keep them; default 25. If it is negative, none are kept. GuardLimit is how long they
 	// are kept at most; default 10 minutes.
+	// All nodes that share a hash ring need the same values.
 	GuardShare int
 	GuardLimit time.Duration
 
@@ -170,14 +171,17 @@ type Config struct {
 	Heard []byte
 
 	// Subscribe is called before the node hears from others, so that its subscriptions to events,
-	// messages and questions miss nothing, not even messages that waited for this node while it
-	// was stopped. Start returns after it. It runs in a goroutine of its own, and may call all
+	// messages and questions miss nothing, not even messages that waited for this node after
+	// a clean stop. Start returns after it. It runs in a goroutine of its own, and may call all
 	// methods of the node but those that wait for other members.
 	//
 	// Broadcasts that these subscriptions have not read when the node stops are reported after the
 	// restart ([Message.Missed]), given DataDir or Heard. That includes a subscription whose context
 	// has ended in the minute before, as after a signal. With DataDir they are counted in [Node.Close],
 	// even if the program reads them after that.
+	//
+	// If a node with DataDir has crashed, it cannot tell which messages it has missed. Each subscription to messages
+	// that is made here then begins with one marker. Subscriptions that are made later get none.
 	Subscribe func(*Node)
 
 	// MaxMessageSize is the largest payload of a message, in bytes. Default 4 MiB, at most 64 MiB.

@@ -18,7 +18,8 @@ type Outcome = view.Outcome
 const (
 	// OK: the member did what it was asked for.
 	OK = view.OK
-	// Slow: the member did so too late to be of use.
+	// Slow: the member did so too late to be of use. Reports of Slow alone never make a member
+	// degraded. They count only when a node that has seen it fail asks for other opinions.
 	Slow = view.Slow
 	// Failing: the member did not, for a reason on its side. A request that was itself wrong
 	// counts as OK.
@@ -35,7 +36,7 @@ const ContextMax = view.ContextMax
 // The context names the kind of request in up to 64 bytes, such as "put" or "checkout". Other
 // members get it, and people read it, so put nothing secret there.
 //
-// After a failure the node probes the member at once, and asks some other members what their
+// After a report of [Failing] the node probes the member at once, and asks some other members what their
 // applications see. If three doubt the member, it is degraded: see [Member.Degraded] and the
 // event [Degraded]. It is not declared dead. A doubt ends with two good outcomes, or ten seconds
 // after the last bad one. If the member serves others well, and only this node badly,

@@ -20,7 +20,7 @@ import (
 const (
 	nodesMax  = 200
 	blocksMax = 1000
-	// sizeMax is what fits the answer to a query, 1 MiB, with the block's header.
+	// sizeMax is what fits the answer to a query, almost 1 MiB, with the block's header.
 	sizeMax size = 1_000_000
 )
 

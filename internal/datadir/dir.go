@@ -35,6 +35,8 @@ type Dir struct {
 	Kept State
 	// Heard says which messages that run had received; nil after a crash.
 	Heard []byte
+	// MissedMessages is set if that run has ended without saving Heard, so that this run gets no messages of the meantime.
+	MissedMessages bool
 
 	cfg    Config
 	facts  iter.Seq[[]byte]
@@ -110,6 +112,7 @@ func openDir(cfg Config, aside string) (d *Dir, err error) {
 		return nil, errors.Join(fmt.Errorf("shared facts in data directory %s: %w", dir, err), d.State.Close())
 	}
 	d.Heard = d.takeHeard()
+	d.MissedMessages = d.Heard == nil && (d.wasRunning() || len(d.Kept.Peers) > 0)
 	if cfg.Lenient {
 		_ = d.repairKeys() // it only reads them now, and Repair reports a failure
 	}

@@ -39,3 +39,10 @@ func (d *Dir) saveHeard(heard []byte) error {
 	heard = binary.BigEndian.AppendUint32(heard, crc32.ChecksumIEEE(heard))
 	return os.WriteFile(filepath.Join(d.cfg.Dir, heardFile), heard, 0o600)
 }
+
+// wasRunning reports whether the last run has ended without closing the directory, which removes the fence. A node that has never met a member
+// leaves no heardFile even after a clean stop.
+func (d *Dir) wasRunning() bool {
+	_, err := os.Stat(filepath.Join(d.cfg.Dir, fenceFile))
+	return err == nil
+}
