@@ -19,7 +19,8 @@ var ErrLocked = errors.New("directory is in use by another process")
 // the file system of the operating system; snapshottest.Disk can be made to fail. If a file or
 // folder is missing, the error wraps fs.ErrNotExist.
 type FS interface {
-	// MkdirAll creates a folder and its parents, durably, for the owner only.
+	// MkdirAll creates a folder and its parents, durably, for the owner only. Several
+	// processes may create the same folder at the same time.
 	MkdirAll(dir string) error
 	// List returns the names in a folder, in any order.
 	List(dir string) ([]string, error)
@@ -71,7 +72,8 @@ func (o osFS) MkdirAll(dir string) error {
 	if err := o.MkdirAll(parent); err != nil {
 		return err
 	}
-	if err := os.Mkdir(dir, 0o700); err != nil {
+	// Unlike os.Mkdir, os.MkdirAll succeeds if another node has just created the folder.
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	return errno.SyncDir(parent)

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"sync"
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/snapshot"
@@ -146,5 +147,35 @@ func TestKilledProcessLosesNothingAcknowledged(t *testing.T) {
 			t.Fatalf("run %d: found state %d, acknowledged %d, report %+v", life, found, h.acked, report)
 		}
 		mustClose(t, s)
+	}
+}
+
+func TestFoldersCanBeCreatedTogetherBelowANewParent(t *testing.T) {
+	for range 10 {
+		parent := filepath.Join(t.TempDir(), "volume", "cluster")
+		var all sync.WaitGroup
+		for i := range 8 {
+			all.Go(func() {
+				dir := filepath.Join(parent, strconv.Itoa(i/2)) // two callers share each folder
+				err := snapshot.OS().MkdirAll(dir)
+				if err == nil {
+					_, err = os.Stat(dir)
+				}
+				if err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		all.Wait()
+	}
+}
+
+func TestADanglingLinkIsNotTakenForAFolder(t *testing.T) {
+	link := filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink("missing", link); err != nil {
+		t.Skip(err)
+	}
+	if err := snapshot.OS().MkdirAll(link); err == nil {
+		t.Error("MkdirAll reports that the folder exists")
 	}
 }

@@ -48,7 +48,7 @@ type Dir struct {
 //
 // That start needs a writable disk, because a node that cannot save its identity would restart as a different member.
 func Identity(dir string) (*seal.Identity, error) {
-	if err := snapshot.OS().MkdirAll(dir); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := snapshot.OS().MkdirAll(dir); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	id, err := seal.LoadIdentity(dir)

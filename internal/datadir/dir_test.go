@@ -2,9 +2,13 @@ package datadir
 
 import (
 	"log/slog"
+	"path/filepath"
+	"strconv"
+	"sync"
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
@@ -30,6 +34,30 @@ func TestANodeThatGivesUpItsFactsIsNoLongerLoaded(t *testing.T) {
 		}
 		if err := d.Close(nil); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+func TestNodesCreateTheirKeysTogetherBelowANewParent(t *testing.T) {
+	for range 5 {
+		parent := filepath.Join(t.TempDir(), "volume", "cluster")
+		var ids [8]member.NodeID
+		var all sync.WaitGroup
+		for i := range ids {
+			all.Go(func() {
+				key, err := Identity(filepath.Join(parent, strconv.Itoa(i/2)))
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				ids[i] = key.ID()
+			})
+		}
+		all.Wait()
+		for i := 0; i < len(ids); i += 2 {
+			if ids[i] != ids[i+1] {
+				t.Errorf("two starts in one directory have the keys %v and %v", ids[i], ids[i+1])
+			}
 		}
 	}
 }
