@@ -15,6 +15,7 @@ import (
 //	legacy_machine.go    the table of members, and what drives the rest
 //	legacy_claims.go     which claim about a member wins; suspicion (SWIM §4.2, Lifeguard §IV-B)
 //	legacy_probe.go      direct, indirect and stream pings (SWIM §3.1, Lifeguard §IV-A)
+//	legacy_move.go       a restart at another address of the same host
 //	legacy_rumors.go     claims that are still being spread (SWIM §4.1)
 
 // dualVersion is the highest protocol version that this package advertises in memberlist's protocol.
@@ -65,6 +66,7 @@ func (m *Memberlist) startLegacy(incarnation uint32) {
 	self := m.ownClaim(m.self)
 	self.Incarnation = incarnation
 	m.old = legacyNew(time.Now(), self, m.settings, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
+	m.old.Aliases = aliases(m.self.Port)
 	m.old.Released = func(now time.Time, claim *legacyMember) bool { return m.roster.releases(nodeOf(claim), now) }
 }
 
@@ -173,7 +175,8 @@ func (m *Memberlist) takeLegacy(now time.Time) []legacyPacket {
 			m.add(metricUnconfirmed, 1)
 		}
 	}
-	if len(packets)+len(events) > 0 && m.old.Deadline(now).Before(m.due) {
+	changed := len(packets)+len(events) > 0 || m.old.Moving()
+	if changed && m.old.Deadline(now).Before(m.due) {
 		signal(m.earlier)
 	}
 	return packets

@@ -107,6 +107,8 @@ func (m *legacyMachine) onAlive(now time.Time, claim legacyMember) {
 			m.insert(claim.Name)
 			m.store(&claim, "")
 		}
+	case m.isPredecessor(&claim):
+		m.succeed(now, claim)
 	case unmapped(known.Addr) != unmapped(claim.Addr):
 		if claim.Name != m.self && m.reclaimable(now, known, &claim) {
 			m.store(&claim, "")

@@ -22,6 +22,8 @@ type legacyMachine struct {
 	// Released, if set, reports whether the name of a claim is free for its address, although this machine
 	// has not found the former holder dead, or only lately.
 	Released func(now time.Time, claim *legacyMember) bool
+	// Aliases are the addresses at which this node listens, if it has several; see [legacyMachine.isPredecessor].
+	Aliases []netip.AddrPort
 
 	random  *rand.Rand
 	self    string
@@ -33,6 +35,7 @@ type legacyMachine struct {
 	refuted uint32
 	// nameTaken is set while, for all this node knows, the cluster that it has joined lists another address under its name.
 	nameTaken bool
+	move      *legacyMove // nil unless this node is announcing a new address
 
 	suspicions []*legacySuspicion
 	rumors     legacyRumors
@@ -144,13 +147,17 @@ func (m *legacyMachine) Merge(now time.Time, members []legacyMember) {
 			m.onDead(now, claim, claim.Name)
 		case legacySuspect, legacyDead:
 			m.onSuspect(now, claim, m.self)
+			if claim.State == legacySuspect && m.isPredecessor(&claim) {
+				m.succeed(now, claim)
+			}
 		}
 	}
 }
 
 // isNamesake reports whether a claim is that of a running node with this one's name and another address.
 func (m *legacyMachine) isNamesake(claim legacyMember) bool {
-	return claim.Name == m.self && claim.State == legacyAlive && unmapped(claim.Addr) != unmapped(m.Self().Addr)
+	elsewhere := unmapped(claim.Addr) != unmapped(m.Self().Addr) && !m.isPredecessor(&claim)
+	return claim.Name == m.self && claim.State == legacyAlive && elsewhere
 }
 
 // Tick does what is due. It may be called at any time.
@@ -158,6 +165,7 @@ func (m *legacyMachine) Tick(now time.Time) {
 	m.tickSuspicions(now)
 	m.tickRelays(now)
 	m.tickProbe(now)
+	m.tickMove(now)
 }
 
 // Deadline returns when Tick has to be called next, an hour from now at the latest.
@@ -167,6 +175,9 @@ func (m *legacyMachine) Deadline(now time.Time) time.Time {
 		due = append(due, m.probe.due)
 	} else if m.Settings.ProbeInterval > 0 {
 		due = append(due, m.nextProbe)
+	}
+	if m.move != nil {
+		due = append(due, m.move.due)
 	}
 	for _, s := range m.suspicions {
 		due = append(due, s.deadline())

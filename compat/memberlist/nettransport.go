@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log"
 	"net"
-	"net/netip"
 	"sync"
 	"time"
 
@@ -74,18 +73,14 @@ func (t *NetTransport) accept(bound *sockets) {
 // GetAutoBindPort returns the port that the transport listens at.
 func (t *NetTransport) GetAutoBindPort() int { return int(t.bound[0].addr().Port()) }
 
-// FinalAdvertiseAddr implements [Transport]. Without an address it returns that at which the
-// transport listens or, if it listens at all of them, one that leads to other hosts.
+// FinalAdvertiseAddr implements [Transport]. If ip is empty, it returns the default that is described
+// at [Config.AdvertiseAddr], or an error if the host has no address that other hosts could reach.
 func (t *NetTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	addr, err := advertiseAddr(t.bound[0].addr(), ip, port)
-	if err != nil || addr.IsValid() {
-		return addr.Addr().AsSlice(), int(addr.Port()), err
-	}
-	all := append(privateAddrs(), hostAddrs(netip.Addr.IsValid)...)
-	if len(all) == 0 {
+	if err == nil && !addr.IsValid() {
 		return nil, 0, errors.New("advertise address: this host has none that others reach; set one")
 	}
-	return all[0].AsSlice(), t.GetAutoBindPort(), nil
+	return addr.Addr().AsSlice(), int(addr.Port()), err
 }
 
 // WriteTo implements [Transport].

@@ -3,11 +3,11 @@ package memberlist
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -26,6 +26,23 @@ type sockets struct {
 	tcp net.Listener
 }
 
+// wildcards holds the [sockets] of this process that listen on all addresses. It is global because a program may
+// wrap a [NetTransport], and a node then cannot ask its transport.
+var wildcards sync.Map
+
+// aliases returns all addresses of the host with a port, if this process listens on all of them.
+func aliases(port uint16) (all []netip.AddrPort) {
+	for s := range wildcards.Range {
+		if s.(*sockets).addr().Port() != port {
+			continue
+		}
+		for _, a := range hostAddrs() {
+			all = append(all, netip.AddrPortFrom(a.network.Addr(), port))
+		}
+	}
+	return all
+}
+
 // openSockets listens on a host, or on all addresses if that is empty. Port 0 takes a free one.
 func openSockets(host string, port int) (*sockets, error) {
 	host = strings.Trim(host, "[]")
@@ -41,7 +58,11 @@ func openSockets(host string, port int) (*sockets, error) {
 			for size := receiveBuffer; size > packetMax && udp.SetReadBuffer(size) != nil; {
 				size /= 2
 			}
-			return &sockets{udp, tcp}, nil
+			s := &sockets{udp, tcp}
+			if bound.IP.IsUnspecified() {
+				wildcards.Store(s, true)
+			}
+			return s, nil
 		}
 		if err = errors.Join(err, tcp.Close()); port != 0 || attempt == 10 {
 			return nil, err
@@ -86,66 +107,7 @@ func (s *sockets) accept(take func(net.Conn)) {
 	}
 }
 
-func (s *sockets) close() error { return errors.Join(s.udp.Close(), s.tcp.Close()) }
-
-// advertiseAddr returns where others reach sockets at bound. Its forms, of 4 or 16 bytes, are those
-// that memberlist gives, since old nodes compare the bytes. The result is not valid if the sockets
-// listen on all addresses and the host does not have exactly one private address.
-func advertiseAddr(bound netip.AddrPort, ip string, port int) (netip.AddrPort, error) {
-	if ip != "" {
-		addr, err := parseIP(ip)
-		if port == 0 {
-			port = int(bound.Port())
-		}
-		return netip.AddrPortFrom(addr, uint16(port)), err
-	}
-	if !bound.Addr().IsUnspecified() {
-		return bound, nil
-	}
-	if private := privateAddrs(); len(private) == 1 {
-		return netip.AddrPortFrom(private[0], bound.Port()), nil
-	}
-	return netip.AddrPort{}, nil
-}
-
-func parseIP(text string) (netip.Addr, error) {
-	addr, err := netip.ParseAddr(text)
-	if err != nil {
-		return addr, fmt.Errorf("advertise address: %w", err)
-	}
-	return addr.Unmap(), nil
-}
-
-// sharedSpace is that of carriers (RFC 6598), which some Kubernetes networks use.
-var sharedSpace = netip.MustParsePrefix("100.64.0.0/10")
-
-// hostAddrs returns the addresses of this host that others may reach, in the form of 16 bytes.
-func hostAddrs(wanted func(netip.Addr) bool) (addrs []netip.Addr) {
-	all, _ := net.InterfaceAddrs() // without any, the caller asks for an address to advertise
-	for _, a := range all {
-		if network, err := netip.ParsePrefix(a.String()); err == nil && network.Addr().IsGlobalUnicast() && wanted(network.Addr()) {
-			addrs = append(addrs, netip.AddrFrom16(network.Addr().As16()))
-		}
-	}
-	return addrs
-}
-
-func privateAddrs() []netip.Addr {
-	return hostAddrs(func(ip netip.Addr) bool { return ip.Is4() && (ip.IsPrivate() || sharedSpace.Contains(ip)) })
-}
-
-// reachable returns an advertised address as hearsay needs it. memberlist accepts 0.0.0.0, at which
-// only nodes on the same host reach a node.
-func reachable(addr netip.AddrPort) netip.AddrPort {
-	if addr = unmapped(addr); addr.Addr().IsUnspecified() {
-		return netip.AddrPortFrom(loopback(addr.Addr()), addr.Port())
-	}
-	return addr
-}
-
-func loopback(like netip.Addr) netip.Addr {
-	if like.Is4() {
-		return netip.AddrFrom4([4]byte{127, 0, 0, 1})
-	}
-	return netip.IPv6Loopback()
+func (s *sockets) close() error {
+	wildcards.Delete(s)
+	return errors.Join(s.udp.Close(), s.tcp.Close())
 }
