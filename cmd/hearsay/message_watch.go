@@ -40,7 +40,10 @@ func (messageWatchCmd) Help() string {
 		"Serf's variables are SERF_EVENT, SERF_USER_EVENT, SERF_SELF_NAME, SERF_SELF_ROLE and SERF_TAG_*, but not SERF_USER_LTIME. " +
 		"The agent's name and tags are those at the start of the watch.\n\n" +
 		"With --members, the program first receives a member-join event for each live member, unless you pass --count or --changes-only. " +
-		"If the program fails, the failure is reported and the event is not retried."
+		"If the program fails, the failure is reported and the event is not retried.\n\n" +
+		"While the program runs, up to 100,000 events or 256 MiB wait for it, and further events are dropped with a warning. " +
+		"--exec-timeout also stops the program's child processes. " +
+		"If the token may no longer read a member, the command warns once, and reports nothing about that member until the permission is restored."
 }
 
 func (c *messageWatchCmd) Run(t *terminal, parsed *kong.Context) error {

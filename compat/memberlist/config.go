@@ -46,15 +46,23 @@ type Config struct {
 	OnlyLegacyProtocol bool
 	// BroadcastToAll changes two things while hearsay's protocol is in use. A queued message goes to
 	// all members at once, and is repeated until it has arrived. SendReliable returns when the member
-	// has the message. Programs gain whose messages are rare and concern everybody. Programs lose that
-	// queue a message again to retry it, rely on Invalidates to merge frequent updates, or forward
-	// from another goroutine than that of NotifyMsg. HEARSAY_MEMBERLIST_BROADCAST=all does the same, and
-	// nodes may differ in it. memberlist has no such field.
+	// has the message. HEARSAY_MEMBERLIST_BROADCAST=all does the same, and nodes may differ in it.
+	// memberlist has no such field.
+	//
+	// The setting suits programs whose messages are rare and concern every member, such as Alertmanager.
+	// A broadcast that is queued within a second of a received message may be a rebroadcast, so it still
+	// goes to only a few members. The setting harms three kinds of program:
+	//
+	//   - If a program queues a received message again in order to retry it, that message is lost.
+	//   - If it relies on Invalidates to merge frequent updates, the gossip settings no longer limit
+	//     the traffic, because each update is sent as soon as the previous update has arrived.
+	//   - If it rebroadcasts from a worker goroutine, as dskit does, it causes more traffic.
 	BroadcastToAll bool
 
 	// Label separates clusters: nodes with different labels do not talk.
 	Label string
-	// SkipInboundLabelCheck accepts any label, so that a running cluster can change it. Legacy.
+	// SkipInboundLabelCheck accepts any label, so that a running cluster can change it. This follows
+	// Grafana's fork, whereas memberlist v0.7.0 then accepts only traffic without a label. Legacy.
 	SkipInboundLabelCheck bool
 
 	// BindAddr and BindPort are the address at which the node listens, for UDP and TCP. Port 0
@@ -62,7 +70,9 @@ type Config struct {
 	BindAddr string
 	BindPort int
 	// AdvertiseAddr, an IP address, and AdvertisePort are where others reach the node.
-	// Default: where it listens.
+	// The default is the address at which it listens. If it listens on all addresses, the default
+	// is the private address that memberlist would choose. If there is none, or if other hosts
+	// cannot reach it, as on a container bridge, the node chooses another address of the host.
 	AdvertiseAddr string
 	AdvertisePort int
 
@@ -96,7 +106,7 @@ type Config struct {
 
 	// ProbeInterval is how often the node probes a member, and ProbeTimeout how long it
 	// waits for the answer before it asks others to help. With a ProbeInterval of 0 no member is
-	// found dead.
+	// found dead. hearsay's protocol treats ProbeTimeout as an upper bound.
 	ProbeInterval time.Duration
 	ProbeTimeout  time.Duration
 	// DisableTcpPings and DisableTcpPingsForNode keep a probe that gets no answer from trying a
@@ -152,7 +162,7 @@ type Config struct {
 	Logger    *log.Logger
 
 	// HandoffQueueDepth is how many messages from packets may wait for Delegate.NotifyMsg.
-	// More may wait of those that were queued for all members.
+	// With hearsay's protocol, broadcasts can arrive faster, so up to 131,072 of them or 64 MiB may wait.
 	HandoffQueueDepth int
 	// UDPBufferSize is the size of a packet of gossip, from which the limit of Delegate.GetBroadcasts
 	// follows.

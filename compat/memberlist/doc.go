@@ -7,7 +7,7 @@
 // A node speaks memberlist's protocol beside hearsay's, so a running cluster can be upgraded one
 // node at a time, and rolled back. It uses hearsay's when all members do ([Memberlist.Protocol]).
 // Until memberlist's is turned off ([Config.DisableLegacyProtocol]), the cluster is only as safe as
-// that. docs/from-memberlist.md in the repository has the steps, and all differences.
+// that. docs/from-memberlist.md in the repository has the steps and the differences.
 //
 // # What hearsay's protocol changes
 //
@@ -19,6 +19,21 @@
 //     has a [MergeDelegate].
 //   - With a key, and memberlist's protocol off, packets are encrypted with session keys and cannot be
 //     replayed. States and long messages go over TLS 1.3.
+//
+// # Metrics
+//
+// A node reports memberlist's metrics to hashicorp/go-metrics, as memberlist does since v0.7.0, and never
+// to armon/go-metrics. Each has the prefix "memberlist." and the labels of [Config.MetricLabels].
+//
+//	udp.sent, udp.received, tcp.sent   bytes, summed over both protocols
+//	tcp.accept, tcp.connect            connections, summed over both protocols
+//	msg.alive, msg.suspect, msg.dead   how often a member has entered that state
+//	health.score                       the health score of the protocol in use
+//	node.instances, queue.broadcasts   members and queued broadcasts of the protocol in use
+//	gossip, probeNode, pushPullNode    duration of a gossip round, a probe and a push/pull
+//	size.local, size.remote            bytes of the program's state in a push/pull
+//	degraded.probe                     probes while the health score was above 0
+//	degraded.timeout                   deaths that too few members had confirmed, in memberlist's protocol
 //
 // # Design
 //
@@ -62,6 +77,7 @@
 //	roster.go         the members that the program sees, and which protocol is in use
 //	processes.go      which of hearsay's members has a name
 //	budget.go         how many packets of gossip may be sent now
+//	advertise.go      which address of the host a node advertises (host.go lists them)
 //	echoes.go         which queued messages all members have already
 //
 // The rest drives them:

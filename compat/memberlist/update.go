@@ -29,6 +29,10 @@ const updateOverhead = 330
 
 // UpdateNode asks Delegate.NodeMeta again and tells the cluster. Of calls that follow one another
 // closely, members may see only the last. After an error for the timeout, the update is still sent.
+//
+// With hearsay's protocol, frequent updates are delayed so that they cause about as much traffic as with
+// memberlist. With [DefaultLANConfig], an update waits at most 1.2 s among 5 nodes, and 3.2 s among 100.
+// If all nodes make a small change at once, the traffic is about a quarter higher than with memberlist.
 func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 	ctx, cancel := m.within(timeout)
 	defer cancel()

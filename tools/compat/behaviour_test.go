@@ -231,7 +231,7 @@ func TestBurstsOfUpdatesCostNoMore(t *testing.T) {
 
 var figures = flag.Bool("figures", false, "measure what small clusters gain and pay, for about 11 minutes")
 
-// TestFigures prints a table of docs/from-memberlist.md. All clusters run at once, each in a network namespace.
+// TestFigures prints a table of docs/reference/benchmarks.md. All clusters run at once, each in a network namespace.
 func TestFigures(t *testing.T) {
 	if !*figures {
 		t.Skip("a measurement: -figures")

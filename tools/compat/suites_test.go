@@ -1,6 +1,11 @@
 // Package compat compares compat/memberlist with memberlist, and rolls clusters from one to the other.
 // What runs memberlist itself or the tests of other programs needs the flag -long.
 //
+// The same behavior tests run on both libraries. Over all generated programs, the drop-in must deliver at least
+// as much as memberlist, send at most 1.2 times the bytes, and block its callers for no longer. In generated
+// histories of stalls, restarts and moves, both must report the same events, except those that memberlist
+// reports by chance. The tests of other programs run with no change except a replace directive.
+//
 // No test is run twice. Those that fail now and then with memberlist itself are listed in known_test.go;
 // -original and -count show them.
 package compat

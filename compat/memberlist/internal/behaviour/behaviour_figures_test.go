@@ -88,7 +88,7 @@ func (b *bench) median(what string, times int, measure func(i int) time.Duration
 	b.Logf("figure %s, median (ms): %d", what, all[times/2].Milliseconds())
 }
 
-// TestFigures measures the table of docs/from-memberlist.md. tools/compat runs it on both libraries.
+// TestFigures measures a table of docs/reference/benchmarks.md. tools/compat runs it on both libraries.
 func TestFigures(t *testing.T) {
 	if *figures == 0 {
 		return
