@@ -198,20 +198,26 @@ func (c *copier) fetch(ctx context.Context, index uint64) error {
 		if req.Query == "" {
 			c.index = resp.Index
 		}
-		var wanted []byte
-		for i, b := range got {
-			switch {
-			case b.Sum == "" || b.Records != nil:
-				c.buckets[i] = b
-			case b.Sum != c.buckets[i].Sum:
-				wanted = append(wanted, byte(i))
-			}
-		}
+		wanted := c.take(&got, req.Index != 0)
 		if len(wanted) == 0 {
 			return nil
 		}
 		req = federation.Request{Query: "buckets=" + hex.EncodeToString(wanted)}
 	}
+}
+
+// take keeps the buckets whose records a response has, and returns the others that differ. The response to a blocking query
+// may have been kept for a while, and be older than the buckets here. So it does not prove that a bucket is empty.
+func (c *copier) take(got *[buckets]bucket, mayBeOld bool) (wanted []byte) {
+	for i, b := range got {
+		switch {
+		case b.Records != nil, b.Sum == "" && !mayBeOld:
+			c.buckets[i] = b
+		case b.Sum != c.buckets[i].Sum:
+			wanted = append(wanted, byte(i))
+		}
+	}
+	return wanted
 }
 
 // hasLostAll reports whether there are copies, and the primary has neither one of them nor its revocation.
