@@ -130,19 +130,18 @@ func (s *Server) sendTo(dc string, w http.ResponseWriter, r *http.Request) error
 			return err
 		}
 	}
-	copied := s.awaitCopy(dc, r)
 	resp, err := s.cfg.Federation.Do(r.Context(), req)
 	if err != nil {
 		return remoteRefusal(err)
-	}
-	if resp.Status == http.StatusOK {
-		copied()
 	}
 	if err := limit.check("datacenter "+dc, resp.Staleness); err != nil {
 		return err
 	}
 	h := w.Header()
 	maps.Copy(h, resp.Header.Clone())
+	if dc == s.cfg.Federation.Primary() && !isRead(r) && resp.Status == http.StatusOK {
+		s.awaitCopy(w, r, resp.Body)
+	}
 	if path, _, _ := strings.Cut(h.Get("Location"), "?"); path != "" {
 		h.Set("Location", path+"?"+r.URL.RawQuery)
 	}
@@ -217,10 +216,6 @@ func (s *Server) ServeForwarded(w http.ResponseWriter, r *http.Request) {
 	s.ServeHTTP(w, r)
 }
 
-// copyWait is how long a write that the primary datacenter has made waits for its copy, so that a new token
-// works where it was asked for.
-const copyWait = time.Second
-
 // isForPrimary reports whether a request changes a policy, a role or a token that another datacenter owns.
 func (s *Server) isForPrimary(r *http.Request) bool {
 	f := s.cfg.Federation
@@ -245,21 +240,6 @@ func (s *Server) isForPrimary(r *http.Request) bool {
 		})
 	}
 	return !token.Local
-}
-
-// awaitCopy returns a function that waits a moment for a change of the policies and tokens, if a request
-// is for the primary datacenter.
-func (s *Server) awaitCopy(dc string, r *http.Request) func() {
-	if dc != s.cfg.Federation.Primary() || s.cfg.Tokens == nil || isRead(r) || !strings.HasPrefix(r.URL.Path, api.ACLPath) {
-		return func() {}
-	}
-	_, changed := s.cfg.Tokens.Changed()
-	return func() {
-		select {
-		case <-changed:
-		case <-time.After(copyWait):
-		}
-	}
 }
 
 // replication says how current the copies from the primary datacenter are.
