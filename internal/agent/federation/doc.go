@@ -7,7 +7,8 @@
 //
 // Package watch joins equal blocking queries and keeps the last responses. stage.go drives it in both
 // places, and rights.go lets tokens share its watches. line.go and link.go are the two hops, each with a
-// heartbeat; relay.go and conn.go are their encodings.
+// heartbeat; relay.go and conn.go are their encodings. Package renumber gives clients indexes that do not depend on
+// the gateways in use, and indexes.go drives it.
 //
 // settings.go reads the settings, and says what a link allows. directory.go follows which members are
 // gateways and how their links are. catalog.go reads services and nodes, for DNS and for stored queries.

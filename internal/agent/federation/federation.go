@@ -36,6 +36,7 @@ type Federation struct {
 	*directory
 	relay   *relay
 	watches *stage
+	indexes *indexes
 	gateway *ownGateway // nil: this agent is none
 	token   atomic.Pointer[string]
 
@@ -59,6 +60,7 @@ func Start(cfg Config) *Federation {
 	}
 	f.watches = newStage(f.ctx, &f.running, f.route)
 	f.watches.view, f.watches.now = cfg.View, cfg.Node.Facts("").Now
+	f.indexes = newIndexes(f.watches)
 	if cfg.Gateway != nil {
 		f.startGateway()
 		f.relay.serve = f.gateway.serve
@@ -107,7 +109,11 @@ func (f *Federation) Do(ctx context.Context, req Request) (*Response, error) {
 	if err := f.prepare(&req); err != nil {
 		return nil, err
 	}
-	resp, err := f.watches.do(ctx, req)
+	do := f.watches.do
+	if isRenumbered(&req) {
+		do = f.indexes.read
+	}
+	resp, err := do(ctx, req)
 	if err != nil {
 		return nil, unreachable(req.Datacenter, err)
 	}

@@ -64,8 +64,8 @@ type Response struct {
 	Staleness `json:"-"`
 }
 
-// watchable reports whether a response is a state that a blocking query can follow.
-func (r *Response) watchable() bool {
+// Watchable reports whether a response is a state that a blocking query can follow.
+func (r *Response) Watchable() bool {
 	return r.Index != 0 && (r.Status == http.StatusOK || r.Status == http.StatusNotFound)
 }
 

@@ -227,9 +227,9 @@ func (t *Table) call(now time.Time, w *Watch) *Call {
 	return c
 }
 
-// aheadMax is how long a reader waits whose index is larger than the present one, since it comes from
+// AheadMax is how long a reader waits whose index is larger than the present one, since it comes from
 // another agent.
-const aheadMax = time.Second
+const AheadMax = time.Second
 
 // serve answers a reader if the kept response is what it waits for.
 func (t *Table) serve(now time.Time, r *Reader) {
@@ -240,7 +240,7 @@ func (t *Table) serve(now time.Time, r *Reader) {
 	}
 	end := r.began.Add(r.Wait)
 	if r.Index > w.last.Index {
-		end = r.began.Add(min(r.Wait, aheadMax))
+		end = r.began.Add(min(r.Wait, AheadMax))
 	}
 	isNews := w.last.Index > r.Index || (r.Have != "" && r.Have != w.last.Sum)
 	if isNews || !now.Before(end) {

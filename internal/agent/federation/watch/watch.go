@@ -226,7 +226,7 @@ func (t *Table) take(now time.Time, c *Call, resp *Response) bool {
 	}
 	v.Source = t.cfg.Source
 	wrongClass := w.key.Class != "" && resp.Rights.Class(w.key.Path) != w.key.Class
-	if wrongClass || !resp.watchable() { // as when the token was revoked; the next reader asks again
+	if wrongClass || !resp.Watchable() { // as when the token was revoked; the next reader asks again
 		result, err := Result{Version: v}, error(nil)
 		if wrongClass {
 			result, err = Result{}, ErrRights

@@ -1,0 +1,18 @@
+// Package renumber gives the responses of other datacenters the indexes of this agent. It does no I/O, and is told
+// the time.
+//
+// Each remote gateway has its own indexes, and a link may move to another gateway at any time. But clients such as
+// consul-replicate take only those items whose ModifyIndex is above the last X-Consul-Index. So the agent that the client
+// talks to replaces both. It finds changes by comparing content, which needs nothing of the gateways in between.
+//
+// Invariant: an item that is new in a response, or differs from what a client has last received for the same request,
+// has a ModifyIndex above that of all earlier responses to the request.
+//
+// A new index is the present time, as the first index of the local KV store is. So indexes also grow when the agent
+// restarts or forgets a request, and all items then count as changed. They never follow the indexes of a gateway,
+// which may be hours ahead of the clock.
+//
+// Keys that are stored in etcd keep its indexes, since those are the same at all gateways, and clients pass them to cas.
+//
+// version.go finds and replaces the indexes in a body, and table.go chooses the new ones.
+package renumber

@@ -1,0 +1,189 @@
+package renumber
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
+)
+
+var birth = time.Unix(1.8e9, 0)
+
+// gossiped is the order of magnitude of an agent's indexes.
+const gossiped = 1 << 50
+
+func encode(t *testing.T, v any) []byte {
+	t.Helper()
+	body, err := json.Marshal(v)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return body
+}
+
+func pairsIn(t *testing.T, body []byte) (pairs []api.KVPair) {
+	t.Helper()
+	if err := json.Unmarshal(body, &pairs); err != nil {
+		t.Fatal(err)
+	}
+	return pairs
+}
+
+// Clients follow a list and single keys, while gateways change and lag, and the agent forgets requests and restarts.
+func TestAClientThatTakesOnlyHigherIndexesMissesNoChange(t *testing.T) {
+	keys := []string{"a", "b", "c"}
+	for seed := range uint64(100) {
+		random, now := rand.New(rand.NewPCG(seed, 0)), birth
+		room := []int{2000, 1 << 20}[random.IntN(2)]
+		table, history := New(room), []map[string]uint64{{}}
+		indexes, seen := make(map[string]uint64), make(map[string]map[string]api.KVPair)
+		for step := range 300 {
+			now = now.Add(time.Millisecond)
+			store := maps.Clone(history[len(history)-1])
+			switch key := keys[random.IntN(len(keys))]; random.IntN(20) {
+			case 0:
+				table = New(room)
+			case 1, 2:
+				delete(store, key)
+			case 3, 4, 5, 6:
+				store[key] = 1 + random.Uint64N(2)
+			}
+			history = append(history, store)
+			store = history[max(len(history)-1-random.IntN(3), 0)]
+			path, gateway, pairs := append([]string{""}, keys...)[random.IntN(4)], gossiped+1000*random.Uint64N(2), []api.KVPair{}
+			for _, key := range slices.Sorted(maps.Keys(store)) {
+				if strings.HasPrefix(key, path) {
+					pairs = append(pairs, api.KVPair{Key: key, Flags: store[key], CreateIndex: gateway, ModifyIndex: gateway})
+				}
+			}
+			index, body := table.Number(now, Request{Path: path, OneKey: path != ""}, Parse(http.StatusOK, gateway, encode(t, pairs), true))
+			got := make(map[string]api.KVPair)
+			for _, p := range pairsIn(t, body) {
+				old := seen[path][p.Key]
+				isMissed := p.Flags != old.Flags && p.ModifyIndex <= indexes[path]
+				isAbove := p.ModifyIndex > index || (path != "" && p.ModifyIndex != index)
+				if isMissed || isAbove || p.ModifyIndex < old.ModifyIndex || p.CreateIndex != p.ModifyIndex {
+					t.Fatalf("seed %d, step %d: %+v at %d after %+v at %d", seed, step, p, index, old, indexes[path])
+				}
+				got[p.Key] = p
+			}
+			if index < indexes[path] || (index == indexes[path] && len(got) != len(seen[path])) {
+				t.Fatalf("seed %d, step %d: %s at %d after %v at %d", seed, step, body, index, seen[path], indexes[path])
+			}
+			indexes[path], seen[path] = index, got
+		}
+		if table.bytes > room {
+			t.Errorf("seed %d: %d bytes in a room of %d", seed, table.bytes, room)
+		}
+	}
+}
+
+func TestAnUnchangedKeyKeepsItsIndexInAllReadsAndAtAllGateways(t *testing.T) {
+	table := New(1 << 20)
+	pair := func(key string, index uint64) api.KVPair {
+		return api.KVPair{Key: key, CreateIndex: index, ModifyIndex: index}
+	}
+	read := func(req Request, pairs ...api.KVPair) (uint64, []api.KVPair) {
+		index, body := table.Number(birth, req, Parse(http.StatusOK, pairs[0].ModifyIndex, encode(t, pairs), true))
+		return index, pairsIn(t, body)
+	}
+	first, _ := read(Request{}, pair("a", gossiped+9))
+	if index, got := read(Request{}, pair("a", gossiped)); index != first || got[0].ModifyIndex != first {
+		t.Errorf("another gateway: %+v at %d, want %d", got, index, first)
+	}
+	if index, got := read(Request{}, pair("a", gossiped), pair("b", gossiped+1)); got[0].ModifyIndex != first || got[1].ModifyIndex != index {
+		t.Errorf("another key: %+v at %d after %d", got, index, first)
+	}
+	if index, got := read(Request{Path: "a", OneKey: true}, pair("a", gossiped)); index != first || got[0].ModifyIndex != first {
+		t.Errorf("a single read: %+v at %d, want %d", got, index, first)
+	}
+}
+
+func TestKeysInEtcdKeepTheirIndexesInAMixedList(t *testing.T) {
+	table, last := New(1<<20), uint64(0)
+	for revision := uint64(7); revision < 9; revision++ {
+		pairs := []api.KVPair{{Key: "a", CreateIndex: gossiped, ModifyIndex: gossiped}, {Key: "lock", CreateIndex: 3, ModifyIndex: revision}}
+		index, body := table.Number(birth, Request{}, Parse(http.StatusOK, gossiped+revision, encode(t, pairs), true))
+		if got := pairsIn(t, body); index <= last || got[0].ModifyIndex == gossiped || got[1].CreateIndex != 3 || got[1].ModifyIndex != revision {
+			t.Errorf("%s at %d after %d", body, index, last)
+		}
+		last = index
+	}
+}
+
+func TestOnlyTheChangedItemsOfAServiceGetANewIndex(t *testing.T) {
+	table := New(1 << 20)
+	read := func(status string) (index uint64, entries []api.ServiceEntry) {
+		for _, node := range []string{"a", "b"} {
+			entries = append(entries, api.ServiceEntry{
+				Node:    api.Node{Node: node, CreateIndex: 5, ModifyIndex: 5, Meta: map[string]string{"ModifyIndex": "5"}},
+				Service: api.AgentService{ID: "web", Address: node, CreateIndex: 2 * gossiped, ModifyIndex: 2 * gossiped},
+				Checks:  []api.HealthCheck{{Node: node, CheckID: "up", Status: "passing", Output: `"ModifyIndex":5}\`, CreateIndex: 5, ModifyIndex: 5}},
+			})
+		}
+		entries[1].Checks[0].Status = status
+		index, body := table.Number(birth, Request{}, Parse(http.StatusOK, gossiped, encode(t, entries), true))
+		if err := json.Unmarshal(body, &entries); err != nil {
+			t.Fatal(err)
+		}
+		return index, entries
+	}
+	first, _ := read("passing")
+	second, got := read("critical")
+	for i, e := range got {
+		if want := []uint64{first, second}[i]; e.Node.ModifyIndex != first || e.Service.ModifyIndex != first || e.Checks[0].ModifyIndex != want {
+			t.Errorf("entry %d: %+v after the indexes %d and %d", i, e, first, second)
+		}
+		if e.Node.CreateIndex != 5 || e.Service.CreateIndex != first || e.Node.Meta["ModifyIndex"] != "5" || e.Checks[0].Output != `"ModifyIndex":5}\` {
+			t.Errorf("entry %d: %+v", i, e)
+		}
+	}
+}
+
+func TestTheIndexGrowsWithThatOfTheGatewayAlthoughTheBodyStays(t *testing.T) {
+	table := New(1 << 20)
+	number := func(v *Version) uint64 {
+		index, _ := table.Number(birth, Request{}, v)
+		return index
+	}
+	version := func(index uint64) *Version { return Parse(http.StatusOK, index, []byte(`["a"]`), true) }
+	old := version(gossiped)
+	first, reloaded, second := number(old), number(version(gossiped)), number(version(gossiped+1))
+	if again := number(old); reloaded != first || second <= first || again != second {
+		t.Errorf("indexes %d, %d, %d and %d", first, reloaded, second, again)
+	}
+}
+
+func FuzzOnlyIndexesAreReplaced(f *testing.F) {
+	f.Add([]byte(`[{"Key":"a\"","CreateIndex":1125899906842624,"ModifyIndex":1125899906842624}]`))
+	f.Add([]byte(`{"Checks": [{"ModifyIndex": 1}], "CreateIndex": 2, "ModifyIndex": 3}]}"\`))
+	numbers := regexp.MustCompile(`[0-9]+`)
+	f.Fuzz(func(t *testing.T, body []byte) {
+		_, got := New(1<<20).Number(birth, Request{}, Parse(http.StatusOK, gossiped, body, true))
+		if !bytes.Equal(numbers.ReplaceAll(got, nil), numbers.ReplaceAll(body, nil)) || (json.Valid(body) && !json.Valid(got)) {
+			t.Errorf("%q became %q", body, got)
+		}
+	})
+}
+
+func BenchmarkAChangeAmong10000Keys(b *testing.B) {
+	var keys bytes.Buffer
+	for i := range 10_000 {
+		fmt.Fprintf(&keys, `{"LockIndex":0,"Key":"shop/%d","Flags":0,"Value":"%0136d","CreateIndex":%d,"ModifyIndex":%[3]d},`, i, i, uint64(gossiped))
+	}
+	table, flags := New(64<<20), 0
+	for b.Loop() {
+		flags++
+		body := fmt.Appendf(nil, `[%s{"Key":"z","Flags":%d,"ModifyIndex":%d}]`, keys.Bytes(), flags, uint64(gossiped))
+		table.Number(birth, Request{}, Parse(http.StatusOK, gossiped, body, true))
+	}
+}

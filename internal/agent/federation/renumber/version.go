@@ -1,0 +1,195 @@
+package renumber
+
+import (
+	"bytes"
+	"hash/maphash"
+	"strconv"
+	"strings"
+)
+
+// etcdMax is above all revisions of an etcd, which counts its writes from 1, and below all indexes of an agent, which
+// begin at 2^20 for each second since 1970. Nothing else in a response tells which store a key is in.
+const etcdMax = 1 << 40
+
+// IsFromEtcd reports whether an index of the KV store is a revision of etcd.
+func IsFromEtcd(index uint64) bool { return index < etcdMax }
+
+// Version is one version of a remote response. Only one [Table] may use it.
+type Version struct {
+	status   int
+	upstream uint64 // its index as it arrived
+	body     []byte
+	sum      uint64 // of body
+	items    []item // in the order of their indexes in body
+
+	isKnown   bool   // the table has seen it
+	numbered  []byte // body with the indexes of a record
+	numbering uint64 // the [record].numbering that they are from
+}
+
+// item is a JSON object with a ModifyIndex: a KV pair, a node, a service, a check or a prepared query.
+type item struct {
+	id                uint64 // a hash of the fields that identify it
+	content           uint64 // a hash of all that a client should learn a change of
+	isPair            bool
+	created, modified number
+}
+
+func (i *item) isInEtcd() bool { return i.isPair && IsFromEtcd(i.modified.value) }
+
+// number is an integer in a body. The zero value stands for none.
+type number struct {
+	value      uint64
+	start, end int
+}
+
+// Parse returns the version that a response is. It keeps body, and does not change it.
+func Parse(status int, index uint64, body []byte, isJSON bool) *Version {
+	v := &Version{status: status, upstream: index, body: body, sum: maphash.Bytes(seed, body)}
+	if isJSON {
+		v.items = itemsIn(body)
+	}
+	return v
+}
+
+// seed is random, so that a writer cannot choose values whose hashes are equal.
+var seed = maphash.MakeSeed()
+
+func combine(a, b uint64) uint64 { return maphash.Comparable(seed, [2]uint64{a, b}) }
+
+// scope is an object or a list that has begun.
+type scope struct {
+	item
+	field []byte // the name of the field that is being read, with its quotes
+	node  uint64 // a hash of the field Node
+}
+
+// take takes a string or another literal that begins at an offset of the body.
+func (s *scope) take(token []byte, offset int) {
+	isString := token[0] == '"' // as in Meta, whose fields may have any name
+	switch {
+	case !isString && string(s.field) == `"CreateIndex"`:
+		s.created = numberOf(token, offset)
+		return
+	case !isString && string(s.field) == `"ModifyIndex"`:
+		s.modified = numberOf(token, offset)
+		return
+	}
+	hash := combine(maphash.Bytes(seed, s.field), maphash.Bytes(seed, token))
+	s.content = combine(s.content, hash)
+	switch string(s.field) {
+	case `"Key"`:
+		s.id, s.isPair = combine(s.id, hash), true
+	case `"Node"`:
+		s.id, s.node = combine(s.id, hash), hash
+	case `"ID"`, `"CheckID"`, `"ServiceID"`:
+		s.id = combine(s.id, hash)
+	}
+}
+
+func numberOf(token []byte, offset int) number {
+	value, err := strconv.ParseUint(string(token), 10, 64)
+	if err != nil {
+		return number{}
+	}
+	return number{value, offset, offset + len(token)}
+}
+
+// itemsIn returns the items of a JSON text. It reads the text once, and ignores indentation. Decoding and encoding
+// would take many times as long, and would drop the fields that a later release adds.
+func itemsIn(body []byte) (items []item) {
+	open := []scope{{}}
+	var node uint64 // of the last item that had one; a service follows its node, and does not name it
+	for at := 0; at < len(body); {
+		s := &open[len(open)-1]
+		token := body[at:tokenEnd(body, at)]
+		switch token[0] {
+		case ' ', '\t', '\r', '\n', ',', ':':
+		case '{', '[':
+			open = append(open, scope{})
+		case '}', ']':
+			if len(open) == 1 {
+				return nil
+			}
+			open = open[:len(open)-1]
+			outer := &open[len(open)-1]
+			outer.content = combine(combine(outer.content, maphash.Bytes(seed, outer.field)), s.content)
+			if s.modified.end == 0 {
+				break
+			}
+			if s.node != 0 {
+				node = s.node
+			}
+			items = append(items, s.finish(node))
+		default:
+			isName := bytes.HasPrefix(body[at+len(token):], []byte(":"))
+			if isName {
+				s.field = token
+			} else {
+				s.take(token, at)
+			}
+		}
+		at += len(token)
+	}
+	return items
+}
+
+// finish returns the item that an object on a node is.
+func (s *scope) finish(node uint64) item {
+	it := s.item
+	it.id = combine(it.id, node)
+	if it.isInEtcd() {
+		it.content = combine(it.content, it.modified.value)
+	} else if !it.isPair { // the CreateIndex of a pair is the gateway's, but others are from the item's owner
+		it.content = combine(it.content, it.created.value)
+	}
+	return it
+}
+
+// tokenEnd returns the end of the string, other literal or single character that begins at an offset.
+func tokenEnd(body []byte, at int) int {
+	if body[at] != '"' {
+		end := at
+		for end < len(body) && strings.IndexByte(" \t\r\n,:{}[]", body[end]) < 0 {
+			end++
+		}
+		return max(end, at+1)
+	}
+	for at++; at < len(body); at++ {
+		switch body[at] {
+		case '\\':
+			at++
+		case '"':
+			return at + 1
+		}
+	}
+	return len(body)
+}
+
+// with returns the body with other indexes. All releases write CreateIndex before ModifyIndex.
+func (v *Version) with(indexes map[uint64]entry) []byte {
+	if len(v.items) == 0 {
+		return v.body
+	}
+	out, copied := make([]byte, 0, len(v.body)), 0
+	replace := func(n number, value uint64) {
+		if n.end != 0 && n.start >= copied {
+			out = strconv.AppendUint(append(out, v.body[copied:n.start]...), value, 10)
+			copied = n.end
+		}
+	}
+	for i := range v.items {
+		it := &v.items[i]
+		if it.isInEtcd() {
+			continue
+		}
+		index := indexes[it.id].index
+		created := min(it.created.value, index)
+		if it.isPair { // the two are always equal in a gossiped key
+			created = index
+		}
+		replace(it.created, created)
+		replace(it.modified, index)
+	}
+	return append(out, v.body[copied:]...)
+}
