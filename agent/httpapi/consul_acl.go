@@ -81,6 +81,7 @@ func (h *consulACL) read(w http.ResponseWriter, r *http.Request, look func(*acl.
 	if err != nil {
 		return err
 	}
+	warnOfLoading(w, h.cfg.Tokens.Ready()) // the records may be those of its disk
 	setIndex(w, index)
 	return ok(w, answer)
 }

@@ -178,8 +178,14 @@ func (h *consulCatalog) servicesOf(v *catalog.NodeView) []*catalog.Service {
 	return v.Services
 }
 
+// datacenters lists all datacenters. Every agent knows its own, so a list without another one counts as empty.
 func (h *consulCatalog) datacenters(w http.ResponseWriter, _ *http.Request) error {
-	return ok(w, h.datacenterNames())
+	if f := h.cfg.Federation; f != nil && h.unloaded() == nil {
+		f.CatchUp()
+	}
+	names := h.datacenterNames()
+	noteFound(w, len(names) > 1)
+	return ok(w, names)
 }
 
 // register adds a node that runs no agent, or adds services and checks to such a node. On a member it

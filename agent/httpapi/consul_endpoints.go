@@ -30,7 +30,7 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"GET", v1 + "catalog/nodes", catalogue.nodes, readableNodes, someCatalog, "All nodes", paramsBlocking, nil, []api.Node{}},
 		{"GET", v1 + "catalog/node/{node}", catalogue.oneNode, readableInstances, someCatalog, "A node with its services by ID", paramsBlocking, nil, api.CatalogNode{}},
 		{"GET", v1 + "catalog/node-services/{node}", catalogue.nodeServices, readableInstances, someCatalog, "A node with a list of its services", paramsBlocking, nil, api.CatalogNodeServices{}},
-		{"GET", v1 + "catalog/datacenters", catalogue.datacenters, anyone, memberView, "All datacenters, nearest first", "", nil, []string{}},
+		{"GET", v1 + "catalog/datacenters", catalogue.datacenters, anyone, someDatacenters, "All datacenters, nearest first", "", nil, []string{}},
 		{"PUT", v1 + "catalog/register", catalogue.register, byHandler("node:write for a node and its checks, service:write for a service and its checks"), changedFacts, "Register a node that runs no agent", "", api.NodeRegistration{}, true},
 		{"PUT", v1 + "catalog/deregister", withConsulBody(b, catalogue.deregister), byHandler("node:write for a node and its checks, service:write for a service and its checks"), searchedFacts, "Deregister a node that runs no agent, or a service or check there", "", api.NodeDeregistration{}, true},
 

@@ -246,6 +246,7 @@ func (s *Server) isForPrimary(r *http.Request) bool {
 func (s *Server) replication(w http.ResponseWriter, r *http.Request) error {
 	var out api.ACLReplication
 	if f := s.cfg.Federation; f != nil && f.Primary() != "" && f.Primary() != f.Datacenter() {
+		warnOfLoading(w, s.unloaded())
 		state, running := f.CopyState()
 		out = api.ACLReplication{
 			Enabled: true, Running: running, SourceDatacenter: f.Primary(), ReplicationType: "tokens", LastSuccess: state.Since.UTC(), LastErrorMessage: state.Problem,

@@ -50,6 +50,7 @@ func (h *hearsayQueries) ask(w http.ResponseWriter, r *http.Request, req api.Que
 	if err != nil {
 		return err
 	}
+	warnOfLoading(w, h.unloaded()) // the query reaches only the members that are known
 	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		stop := context.AfterFunc(ctx, cancel)
 		defer stop()

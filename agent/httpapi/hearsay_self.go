@@ -126,6 +126,7 @@ func (h *hearsaySelf) problems(w http.ResponseWriter, r *http.Request) error {
 		if err := callerOf(r).needAccess(acl.Access{Resource: acl.Agent, Level: acl.Read, Below: true}); err != nil {
 			return err
 		}
+		warnOfLoading(w, h.unloaded())
 	}
 	return ok(w, append([]api.AgentProblem{}, h.cfg.Problems(all)...))
 }

@@ -55,6 +55,8 @@ var (
 	diagnosis = source{diagnostic: true}
 	// memberView is a diagnosis that lists members, or what they have said.
 	memberView = source{diagnostic: true, warns: true}
+	// someMembers is a list of members that is not for diagnosis.
+	someMembers = source{warns: true}
 	// metadata is what members have published.
 	metadata = source{replicated: true, published: true, warns: true}
 
@@ -62,6 +64,8 @@ var (
 	// may answer, if they have found something: see [noteFound].
 	someFacts   = source{replicated: true, shows: door.ShowsFacts, warns: true}
 	someCatalog = source{replicated: true, published: true, shows: door.ShowsEverything, warns: true}
+	// someDatacenters is like someCatalog, but has no age limit, since clients turn to other datacenters when this agent is stale.
+	someDatacenters = source{diagnostic: true, shows: door.ShowsEverything, warns: true}
 	// allFacts and allCatalog are for copies of all data, and for a restore, which claims that nothing else
 	// is left. On partial data they would report a false success.
 	allFacts   = source{replicated: true, shows: door.ShowsFacts, whole: true}
@@ -124,6 +128,13 @@ func (b *backend) unloaded() error {
 
 func notLoaded(cause error) error {
 	return refuse(http.StatusInternalServerError, api.ReasonNotReady, "the agent is not loaded: "+cause.Error())
+}
+
+// warnOfLoading says that an answer may lack something, unless unloaded is nil.
+func warnOfLoading(w http.ResponseWriter, unloaded error) {
+	if unloaded != nil {
+		addProblem(w, "the answer may be incomplete: "+unloaded.Error())
+	}
 }
 
 // holdStream is for a stream of facts that is open while the agent loads, since its readers follow it

@@ -191,8 +191,8 @@ func (w *vouchedWriter) begin(int) error {
 // label sets the headers that say what may be wrong with an answer.
 func (w *vouchedWriter) label(unloaded error) {
 	h := w.Header()
-	if unloaded != nil && w.from.warns {
-		h.Add(api.ProblemHeader, "the answer may be incomplete: "+unloaded.Error())
+	if w.from.warns {
+		warnOfLoading(w, unloaded)
 	}
 	if !w.from.replicated && h["X-Consul-Index"] == nil { // Consul's clients expect an age with each index
 		return

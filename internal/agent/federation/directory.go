@@ -71,13 +71,18 @@ type directory struct {
 	own  string
 	node *hearsay.Node
 	log  *slog.Logger
+	// remotes are the datacenters in the settings of this agent, which it knows before it has published its links.
+	remotes []string
+
+	reading  sync.Mutex // held by whoever reads the members into the directory, and guards warned
+	caughtUp sync.Once
 
 	mu       sync.RWMutex
 	gateways map[member.NodeID]*gateway
 	// best has the best link to each datacenter. One stays known while no gateway is live, so that it is
 	// unreachable then, and not unknown.
 	best   map[string]linkState
-	warned map[string]bool // other names that members have for this datacenter; only for follow
+	warned map[string]bool // other names that members have for this datacenter
 
 	misnamed sync.Map // the datacenter name, by node ID, of each agent whose name differs from own
 }
@@ -89,20 +94,25 @@ func (d *directory) follow() {
 	})
 	d.readAll()
 	for e := range events {
-		switch e.Kind {
-		case hearsay.Resync:
+		if e.Kind == hearsay.Resync {
 			d.readAll()
-		case hearsay.MetaSet, hearsay.MetaDeleted:
-			d.read(e.Member.ID)
-		default:
-			if d.gateways[e.Member.ID] != nil { // only this goroutine writes
-				d.read(e.Member.ID)
-			}
+			continue
 		}
+		d.reading.Lock()
+		if e.Kind == hearsay.MetaSet || e.Kind == hearsay.MetaDeleted || d.gateways[e.Member.ID] != nil {
+			d.read(e.Member.ID)
+		}
+		d.reading.Unlock()
 	}
 }
 
+// CatchUp is for an agent that is loaded. It returns once the directory has the gateways of the initial sync, whose
+// events may still be on their way.
+func (d *directory) CatchUp() { d.caughtUp.Do(d.readAll) }
+
 func (d *directory) readAll() {
+	d.reading.Lock()
+	defer d.reading.Unlock()
 	for _, id := range slices.Collect(maps.Keys(d.gateways)) {
 		d.read(id)
 	}
@@ -239,8 +249,9 @@ func (d *directory) Blind() error {
 func (d *directory) Datacenters() []string {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	others := slices.SortedFunc(maps.Keys(d.best), func(a, b string) int { return cmp.Or(compareLinks(d.best[a], d.best[b]), strings.Compare(a, b)) })
-	return append([]string{d.own}, others...)
+	others := slices.AppendSeq(slices.Clone(d.remotes), maps.Keys(d.best))
+	slices.SortFunc(others, func(a, b string) int { return cmp.Or(compareLinks(d.best[a], d.best[b]), strings.Compare(a, b)) })
+	return append([]string{d.own}, slices.Compact(others)...)
 }
 
 // Links returns the links of all gateways, by datacenter and gateway.

@@ -56,6 +56,7 @@ func (f *Federation) startGateway() {
 			l.peers = append(l.peers, &peer{addr: addr, lane: watch.Urgent}, &peer{addr: addr, lane: watch.Bulk})
 		}
 		g.links[name] = l
+		f.remotes = append(f.remotes, name)
 	}
 	g.copy.Store(new(Copy))
 	f.gateway = g
