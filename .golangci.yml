@@ -165,7 +165,7 @@ linters:
           list-mode: strict
           files: ["**/client/**", "!$test"]
           allow: [$gostd, github.com/hearsay-gossip/hearsay/client, github.com/hearsay-gossip/hearsay/internal/plaintext,
-            github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles, github.com/hearsay-gossip/hearsay/member]
+            github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles, github.com/hearsay-gossip/hearsay/internal/hinge, github.com/hearsay-gossip/hearsay/member]
         test-libraries:
           list-mode: lax
           files: ["$all", "!$test", "!**/*test/**", "!**/internal/**"]

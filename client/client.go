@@ -69,12 +69,15 @@ type Options struct {
 
 // Client talks to one agent. It is safe for concurrent use.
 type Client struct {
+	hinged
 	base  *url.URL
 	addr  string // for people
 	token string
 	prove bool // see Options.Diagnose
 	http  *http.Client
 	warn  *func(problem string) // see OnProblem; a pointer, since clients can be compared
+
+	responded *func(resp *http.Response, isRefusal bool) // see OnResponse
 
 	restore string // see RestoreOptions.ID; set only in a copy for that request
 }
@@ -262,8 +265,11 @@ func (c *Client) exchange(ctx context.Context, method, path, kind string, body i
 	}
 	if resp.StatusCode >= 300 {
 		defer resp.Body.Close()
-		return nil, problem(resp)
+		refusal := problem(resp)
+		c.noteResponse(resp, refusal)
+		return nil, refusal
 	}
+	c.noteResponse(resp, nil)
 	if c.warn != nil && resp.StatusCode != http.StatusAccepted { // with 202 the caller returns an error
 		for _, problem := range resp.Header.Values(api.ProblemHeader) {
 			(*c.warn)(problem)
@@ -281,7 +287,7 @@ func cause(err error) error {
 }
 
 // problem turns an error response into an error. It leaves out a body that no agent would send.
-func problem(resp *http.Response) error {
+func problem(resp *http.Response) *Error {
 	refusal := &Error{Status: resp.StatusCode}
 	if reason := resp.Header.Get(api.ReasonHeader); reason != "" { // the body is text
 		text, err := io.ReadAll(io.LimitReader(resp.Body, problemMax))
@@ -293,7 +299,7 @@ func problem(resp *http.Response) error {
 	kind, _, err := mime.ParseMediaType(resp.Header.Get("Content-Type"))
 	if err != nil || kind != "application/json" {
 		if wantsTLS(resp) {
-			refusal.Message = "the agent uses TLS on this port: its address must begin with https://"
+			refusal.Message = wantsTLSMessage
 		}
 		return refusal
 	}

@@ -69,6 +69,8 @@ func (o Options) httpClient(dial func(ctx context.Context, network, addr string)
 	}, nil
 }
 
+const wantsTLSMessage = "the agent uses TLS on this port: its address must begin with https://"
+
 // wantsTLS reports whether a response is what Go's server sends to a request in plaintext on a port
 // for TLS. It reads from the body.
 func wantsTLS(resp *http.Response) bool {

@@ -65,7 +65,7 @@ func (c *connection) Validate() error {
 func (c *connection) client(t *terminal) (*client.Client, error) {
 	if c.kept != nil {
 		cl := *c.kept
-		cl.OnProblem(t.warn)
+		t.listenTo(&cl)
 		return &cl, nil
 	}
 	token := plaintext.Trim(os.Getenv("HEARSAY_TOKEN"))
@@ -80,7 +80,7 @@ func (c *connection) client(t *terminal) (*client.Client, error) {
 		AgentCert: cmp.Or(os.Getenv("HEARSAY_TLS_CERT"), t.agentCert),
 	})
 	if err == nil {
-		cl.OnProblem(t.warn)
+		t.listenTo(cl)
 	}
 	return cl, err
 }

@@ -98,6 +98,7 @@ type terminal struct {
 
 	service *serviceLink // nil unless the process is a Windows service
 
+	server    *server  // nil unless the terminal has run a command
 	warned    []string // warnings that were printed, each once
 	agentCert string   // the setting tls-cert, if the command has read the settings of an agent
 }
@@ -231,6 +232,7 @@ func readFileName(c *kong.DecodeContext, target reflect.Value) error {
 
 // run runs the command of the arguments and returns the exit code.
 func run(t *terminal) int {
+	t.server = new(server)
 	if err := tidyVariables(); err != nil {
 		return report(t, err)
 	}
@@ -293,7 +295,7 @@ func report(t *terminal, err error) int {
 	if err == nil {
 		return exitDone
 	}
-	text := err.Error()
+	text := t.server.explain(t, err)
 	switch reason := client.ReasonOf(err); {
 	case reason == api.ReasonToken && strings.HasSuffix(text, acl.ErrNotFound.Error()):
 		text += ": the token is unknown, revoked or expired"
