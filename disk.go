@@ -74,6 +74,7 @@ func openDisk(dir *datadir.Dir, cfg *Config, log *slog.Logger) (_ *disk, err err
 		if dir, err = datadir.Open(cfg.DataDir, snapshot.Identity{Cluster: cfg.Ring.Cluster(), Node: cfg.Identity.ID()}, log); err != nil {
 			return nil, err
 		}
+		dir.ResumesAlone = dir.Kept.WasLast()
 		cfg.Epoch, cfg.Heard = uint64(dir.Kept.Epoch), dir.Heard
 		cfg.Peers, cfg.PeerNames = slices.Concat(cfg.Peers, dir.Kept.Seeds()), slices.Concat(cfg.PeerNames, dir.Kept.Names())
 	}

@@ -14,7 +14,8 @@ import (
 // takes its data for complete, after these steps:
 //
 //  1. It expects nobody. One seed has answered, each other one has too or refuses connections, and its former peers
-//     are present or have ended. After Patience it does without the absent ones, but a node that has seeds never goes on alone.
+//     are present or have ended. After Patience it does without the absent ones, but a node that has seeds goes on alone
+//     only if it was the last member of its cluster.
 //  2. It has the turn. Members take turns in the order of their IDs, so usually one node pays for the next two steps,
 //     and the others sync from it.
 //  3. Each live member has said that it is not ready, and expects nobody either.
@@ -123,8 +124,10 @@ func (m *Machine) expected(s *Sight, patient bool) error {
 	isNew, hasSeed := m.saved.State != Loaded, found.Met && s.Others > 0
 	// After a while, a node that was loaded takes a name without an address for hosts that are gone.
 	awaitsName := isNew || (patient && !m.saved.Bootstrapped)
+	// The last member does the same with seeds that do not answer, unless a newer ring key shows that its cluster has gone on.
+	awaitsSeed := isNew || patient || !m.isLast || s.Refused
 	switch {
-	case found.Seeded && !hasSeed:
+	case found.Seeded && awaitsSeed && !hasSeed:
 		return ErrNoSeed
 	case found.Missing && patient:
 		return ErrPeers

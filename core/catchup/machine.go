@@ -79,6 +79,7 @@ const (
 type Machine struct {
 	id       member.NodeID
 	hadPeers bool   // its data is shared with others: peers of its last run, or a source with the same facts
+	isLast   bool   // it saw all peers of its last run leave, and has met no member since
 	matched  uint64 // the hash of those facts, if a new node is loaded only because they were the same
 
 	phase   phase
@@ -125,6 +126,7 @@ const (
 	// NoPeers means that the node remembers no other member.
 	NoPeers FormerPeers = iota
 	// PeersLeft means that the node saw all other members leave, so it was the last member of its cluster.
+	// It waits no longer than [Patience] for its seeds.
 	PeersLeft
 	// PeersKnown means that the node remembers members that may still be running.
 	PeersKnown
@@ -141,7 +143,10 @@ func New(begun member.Time, id member.NodeID, past Past) *Machine {
 	if saved.State == Loaded && !hasCluster {
 		saved = Saved{}
 	}
-	return &Machine{id: id, hadPeers: past.Peers >= PeersKnown, phase: searching, saved: saved, entered: begun, asked: begun, pace: askMin}
+	return &Machine{
+		id: id, hadPeers: past.Peers >= PeersKnown, isLast: past.Peers == PeersLeft,
+		phase: searching, saved: saved, entered: begun, asked: begun, pace: askMin,
+	}
 }
 
 // Step decides. Call it when the sight may have changed, and at the [Machine.Deadline]. now must not go backwards.
@@ -151,6 +156,7 @@ func (m *Machine) Step(now member.Time, s *Sight) Decision {
 	m.pace = min(max(s.Fetch.Delay, askMin), retryMax)
 	if s.Others > 0 {
 		m.saved.Bootstrapped = false
+		m.isLast = false
 	}
 	m.reviewMatch(s)
 	var fetched member.NodeID

@@ -188,6 +188,32 @@ func TestWhenANodeBootstraps(t *testing.T) {
 	}.check(t)
 }
 
+func TestOnlyTheLastMemberGoesOnWithoutItsSeeds(t *testing.T) {
+	const looks = "0s no seed, 5s no seed+facts"
+	const goesOn, waits = looks + ", 30s ready", looks + ", 30s no seed+all"
+	last := Past{Saved: wasLoaded.Saved, Peers: PeersLeft}
+	refusing, silent := Found{Seeded: true}, Found{Seeded: true, Silent: true}
+	stories{
+		"the seeds refuse connections": {last, []scene{{found: refusing}}, goesOn},
+		"the seeds are silent":         {last, []scene{{found: silent}}, goesOn},
+		"one name does not exist":      {last, []scene{{found: Found{Seeded: true, Lookup: NameAbsent}}}, goesOn},
+		"the resolver fails":           {last, []scene{{found: Found{Seeded: true, Silent: true, Lookup: Unresolved}}}, goesOn},
+		"a seed returns in time": {
+			last, []scene{{found: silent}, {from: 29 * s, members: with(ready), fetch: complete}}, looks + ", 29s loading, 29.1s synced",
+		},
+		"a seed returns later": {
+			last, []scene{{found: silent}, {from: 40 * s, members: with(ready), fetch: complete}}, goesOn + ", 40s loading, 40.1s synced",
+		},
+		"its peers may be running": {wasLoaded, []scene{{found: silent}}, waits},
+		"it never had a peer":      {Past{Saved: last.Saved, HasFacts: true}, []scene{{found: silent}}, waits},
+		"it has never synced":      {Past{Peers: PeersLeft}, []scene{{found: silent}}, waits},
+		"a seed has a newer key":   {last, []scene{{found: refusing, refused: true}}, waits},
+		"it has met a member since": {
+			last, []scene{{found: silent, unknown: 1}, {from: 10 * s, found: silent}}, waits,
+		},
+	}.check(t)
+}
+
 func TestOnlyItsClusterOrAnOperatorEndsHalfASync(t *testing.T) {
 	const stuck, goesOn = "0s lost, 5s lost+facts, 30s lost+all", "0s loading, 1s lost, 31s loading, 31.1s synced"
 	dies := func(source Member, facts uint64) []scene {

@@ -69,7 +69,7 @@ const (
 // Methods that return changed report whether either may get another result.
 type Search struct {
 	live     int  // members that are not gone, with this node
-	company  bool // this node has known another one, or an operator has said that there is none
+	company  bool // this node has known another one, or has decided that there is none
 	met      bool // see Found.Met
 	seeds    Seeds
 	outcomes map[netip.AddrPort]outcome // of each seed
@@ -146,7 +146,11 @@ func (s *Search) Retire(name member.Name) (changed bool) {
 }
 
 // End stops expecting anybody.
-func (s *Search) End() { s.company, s.counts = true, false }
+func (s *Search) End() (changed bool) {
+	changed = s.isLooking()
+	s.company, s.counts = true, false
+	return changed
+}
 
 func (s *Search) isLooking() bool { return !s.company || s.counts }
 

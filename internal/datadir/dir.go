@@ -28,7 +28,8 @@ type Dir struct {
 	Watch *hang.Watch
 	// KeepsMeta says which keys of the node's metadata are saved; nil: none.
 	KeepsMeta func(key string) bool
-	// ResumesAlone lets the node continue its cluster alone, even without shared facts. An agent sets it if [State.WasLast] holds.
+	// ResumesAlone lets the node continue its cluster alone, even without shared facts or an answer from its seeds.
+	// It may be set only if [State.WasLast] holds.
 	ResumesAlone bool
 
 	// Kept is what an earlier run has left, with the epoch for this one.

@@ -20,6 +20,10 @@ func (l *Loader) look(now member.Time) {
 	l.awaitDisk(now, &d)
 	l.status, l.source, l.silent = d.Status, d.Source, nil
 	l.known = l.swim.Len()
+	resumesAlone := l.former == catchup.PeersLeft && d.Err == nil
+	if resumesAlone && l.search.End() { // silent seeds would keep its data stale for ever
+		l.ledger.OnMembers(now)
+	}
 	mayBootstrap := d.Report.Readiness == catchup.Expecting || errors.Is(d.Err, catchup.ErrStarting) // seeds that it has given up get a last chance
 	if mayBootstrap && d.Saved.State == catchup.Searching && l.swim.Live() > 1 {
 		l.silent = l.search.Silent()

@@ -64,7 +64,7 @@ type Values struct {
 	DataOwner string `name:"data-owner" placeholder:"NAME" help:"Name of this installation. If --data already holds the data of another installation or cluster, the agent uses a subdirectory."`
 
 	// do not report ready before syncing the cluster's data, even if [the seeds' DNS names do not
-	// exist](startup.md#seed-names-that-do-not-exist)
+	// exist](startup.md#seed-names-that-do-not-exist), or the agent was [the last of its cluster](startup.md#the-last-agent)
 	StrictReady bool `name:"strict-ready" help:"Do not report ready before syncing the cluster's data, even if the seeds' DNS names do not exist."`
 
 	// comma-separated addresses for the HTTP API, each as `host:port`, `https://host:port` or `unix:///path`

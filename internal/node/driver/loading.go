@@ -50,6 +50,9 @@ func (l *Loop) publishLoading() {
 	if old != nil && s.Err == nil && !s.Stale && !s.Joining {
 		l.DeliverEvents()
 	}
+	if old != nil && s.Err == nil && errors.Is(old.Err, catchup.ErrNoSeed) { // there is nobody left to join
+		l.driver.becomeJoined()
+	}
 	l.PublishFacts()
 	l.publishFreshness()
 	l.driver.replaceLoading(s, false)
