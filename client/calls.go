@@ -93,7 +93,7 @@ func (c *Client) Leave(ctx context.Context) (api.LeaveReport, error) {
 	return ask[api.LeaveReport](ctx, c, http.MethodPost, api.Prefix+"leave", struct{}{})
 }
 
-// Retire turns a dead member, by name or ID, into one that has left. The
+// Retire turns a dead or unreachable member, by name or ID, into one that has left. The
 // reasons of the error are [api.ReasonUnknownMember] and [api.ReasonNotDead].
 func (c *Client) Retire(ctx context.Context, nameOrID string) error {
 	return c.call(ctx, http.MethodPost, api.Prefix+"retire", api.RetireRequest{Member: nameOrID}, nil)

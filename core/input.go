@@ -126,8 +126,8 @@ type PrepareLeave struct{}
 // Stop is the last input of a node that is closed. The step sends waiting writes, as far as that needs no answer.
 type Stop struct{}
 
-// Retire turns a dead member into one that has left. The step sets OK to false if the member is
-// unknown or not dead. With a Name instead of an ID, it is one of [Former] that is not in the table.
+// Retire turns a dead or unreachable member into one that has left. The step sets OK to false for any
+// other member. With a Name instead of an ID, it is one of [Former] that is not in the table.
 type Retire struct {
 	ID   member.NodeID
 	Name member.Name

@@ -273,7 +273,7 @@ const (
 	successorWait = 3 * time.Second
 )
 
-// forceLeave marks a dead member as left on all members. With ?prune their lists no longer show it. As
+// forceLeave marks a dead or unreachable member as left on all members. With ?prune their lists no longer show it. As
 // in Consul, it is no error if the member has left already, or stays since it is alive.
 func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
@@ -315,8 +315,7 @@ func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *consulAgent) retire(ctx context.Context, m *hearsay.Member, prune bool) (err error) {
-	onlyHidden := m.Unreachable && prune // too few members answer to declare it dead
-	if m.State != member.Left && !onlyHidden {
+	if m.State != member.Left {
 		err = h.retireMember(ctx, m.ID.String())
 	}
 	if err == nil && prune {
@@ -325,12 +324,12 @@ func (h *consulAgent) retire(ctx context.Context, m *hearsay.Member, prune bool)
 	return err
 }
 
-// awaitVerdict waits a while for a member to die, and returns it as it is then.
+// awaitVerdict waits a while for a member to be dead or unreachable, and returns it as it is then.
 func (h *consulAgent) awaitVerdict(ctx context.Context, m hearsay.Member, replaces bool) hearsay.Member {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, verdictWait)
 	defer cancel()
-	for m.Live() && !m.Self && !m.Abandoned && ctx.Err() == nil {
+	for m.Live() && !m.Self && !m.Unreachable && ctx.Err() == nil {
 		if replaces && m.State == member.Alive && time.Since(began) >= successorWait {
 			break
 		}
@@ -348,7 +347,7 @@ func pruned(node Node) *records.Table[uint64] {
 }
 
 func isPruned(node Node, m *hearsay.Member) bool {
-	if m.State != member.Left && !m.Unreachable {
+	if m.State != member.Left {
 		return false
 	}
 	epoch, found := pruned(node).Get(m.ID.String())

@@ -187,6 +187,42 @@ func TestTheOnlyOtherMemberCanBePruned(t *testing.T) {
 	})
 }
 
+func TestTheOnlyOtherMemberLeavesOnceItIsListedAsFailed(t *testing.T) {
+	for _, query := range []string{"", "?prune"} {
+		inCluster(t, 2, func(t *testing.T, all []simulated) {
+			a := all[0]
+			check(t, all[1].node.Close())
+			time.Sleep(10 * time.Second)
+			if !a.shows("/v1/agent/members?filter=Status==4", `"n1"`) || !a.shows("/v1/hearsay/retire", `"n1"`) {
+				t.Error("n1 is not listed as failed, or not as retirable")
+			}
+			a.ask(200, "PUT /v1/agent/force-leave/n1"+query)
+			for range 2 {
+				if a.node.Stats().Left != 1 || a.shows("/v1/agent/members", `"n1"`) != (query == "") {
+					t.Errorf("after force-leave%s the members are %+v", query, a.node.Members())
+				}
+				time.Sleep(time.Minute)
+			}
+		})
+	}
+}
+
+func TestTheListOfRetirableMembersWarnsOfSilentOnesThatItLacks(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, all []simulated) {
+		warning := func() string { return all[0].ask(200, "GET /v1/hearsay/retire").Header().Get(api.ProblemHeader) }
+		check(t, all[1].node.Close())
+		check(t, all[2].node.Close())
+		time.Sleep(15 * time.Second)
+		if warning() == "" {
+			t.Errorf("no warning, although the members are %+v", all[0].node.Members())
+		}
+		time.Sleep(2 * time.Minute)
+		if text := warning(); text != "" {
+			t.Errorf("after the verdicts: %s", text)
+		}
+	})
+}
+
 func TestAnyAgentOverridesTags(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, all []simulated) {
 		all[0].ask(200, `PUT /v1/agent/service/register {"Name": "redis", "Tags": ["replica"], "EnableTagOverride": true}`)

@@ -126,8 +126,8 @@ func (h *hearsayMembers) retire(w http.ResponseWriter, r *http.Request, req api.
 	return reply(w, struct{}{}, h.retireMember(r.Context(), req.Member))
 }
 
-// retirable lists all dead members that this agent counts. Of a node that the token may not read it gives only the
-// ID, which is enough to retire it.
+// retirable lists all dead and unreachable members that this agent counts. Of a node that the token may not read it gives
+// only the ID, which is enough to retire it.
 func (h *hearsayMembers) retirable(w http.ResponseWriter, r *http.Request) error {
 	known := h.node.Members()
 	if h.cfg.Keys != nil {
@@ -143,11 +143,14 @@ func (h *hearsayMembers) retirable(w http.ResponseWriter, r *http.Request) error
 	}
 	out, named := api.Retirable{Dead: []api.RingNode{}}, make(map[string]bool, len(known))
 	mayRead, hidden := callerOf(r).mayReadNode, false
+	isCutOff, awaitsVerdict := h.node.Stats().Deaf > 0, false // a node that is cut off lists silent members as alive
 	for i := range known {
 		m := &known[i]
 		named[m.Name] = true
 		switch {
-		case m.State != member.Dead:
+		case m.Self, m.State == member.Left:
+		case m.Live() && !m.Unreachable:
+			awaitsVerdict = awaitsVerdict || isCutOff || m.State == member.Suspect
 		case mayRead(m.Name):
 			out.Dead = append(out.Dead, ringNodeOf(m))
 		default:
@@ -162,6 +165,9 @@ func (h *hearsayMembers) retirable(w http.ResponseWriter, r *http.Request) error
 		default:
 			hidden = true
 		}
+	}
+	if awaitsVerdict {
+		addProblem(w, "some members do not respond but cannot be retired yet; try again when they are listed as dead or unreachable")
 	}
 	if hidden {
 		addProblem(w, "some dead members are left out: this agent knows only their names, and the token lacks node:read for them")

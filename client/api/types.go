@@ -116,8 +116,8 @@ type RetireRequest struct {
 	Member string `json:"member"`
 }
 
-// Retirable has the members that an agent can retire: the dead ones that it lists, and those that it knew
-// before its restart and still waits for.
+// Retirable has the members that an agent can retire: the dead and unreachable ones that it lists, and those
+// that it knew before its restart and still waits for.
 type Retirable struct {
 	// Dead is never null. A member of which the agent knows only the name has no ID.
 	// One that the token may not read has neither name nor address.

@@ -227,8 +227,8 @@ func (c *leaveCmd) Run(t *terminal) error {
 
 type forceLeaveCmd struct {
 	connection
-	AllDead bool     `help:"Mark all currently dead members as left. First make sure that they are not merely cut off by a partition."`
-	Member  []string `arg:"" optional:"" help:"Names or IDs of dead members."`
+	AllDead bool     `help:"Mark all dead and unreachable members as left. First make sure that they are not merely cut off by a partition."`
+	Member  []string `arg:"" optional:"" help:"Names or IDs of dead or unreachable members."`
 }
 
 // Validate is called by the parser of the command line.

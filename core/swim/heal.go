@@ -46,10 +46,11 @@ const forgetPause = 10 * time.Millisecond
 func (m *Machine) SetSeeds(seeds []netip.AddrPort) { m.heal.seeds = seeds }
 
 // OnProbeFailed contacts whoever is at the address of a silent seed. If all seeds have restarted without their
-// data, they form a cluster of their own, and give wrong answers until a member finds them.
+// data, they form a cluster of their own, and give wrong answers until a member finds them. That includes a suspect,
+// which the seed of a pair remains until SuspicionMax.
 func (m *Machine) OnProbeFailed(now member.Time, id member.NodeID) {
 	addr, state, _ := m.Reach(id)
-	if state == member.Alive && slices.Contains(m.heal.seeds, addr) && m.cfg.Congestion.State(now) == congestion.Open {
+	if !state.Gone() && slices.Contains(m.heal.seeds, addr) && m.cfg.Congestion.State(now) == congestion.Open {
 		m.heal.contactSeed(addr, effect.Datagram)
 	}
 }
@@ -256,9 +257,13 @@ func (h *heal) retire(now member.Time, e *entry, by member.NodeID) {
 }
 
 // Retire turns a dead member into one that has left, when an operator asks for it: it is no
-// longer contacted. It reports whether the member was dead; a live one cannot be retired.
+// longer contacted. An unreachable member is declared dead first, since the operator stands in for the missing
+// witnesses. Retire reports whether the member was dead or unreachable; no other one can be retired.
 func (m *Machine) Retire(now member.Time, id member.NodeID) bool {
 	e, known := m.table.find(id)
+	if known && e.suspicion.unreachable {
+		m.judge.becomeGone(now, e, deadIn(e.claim()), e.accuser(), 0)
+	}
 	if !known || e.state != member.Dead {
 		return false
 	}

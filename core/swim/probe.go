@@ -134,6 +134,9 @@ func (pr *prober) repeat(now member.Time) {
 
 // start begins the next probe.
 func (pr *prober) start(now member.Time) {
+	if pr.isLastSurvivor() {
+		pr.health.adjust(-pr.health.score)
+	}
 	pr.next = pr.schedule.onBeat(now.Add(pr.health.period() - pr.cfg.Timing.ProbePeriod/2))
 	pr.probe = probe{}
 	target := pr.nextTarget(now)
@@ -149,6 +152,13 @@ func (pr *prober) start(now member.Time) {
 		pr.probe.stage = repeated
 		pr.pingOnStream(now)
 	}
+}
+
+// isLastSurvivor reports whether this node has no other live member, or only one that is unreachable. Its local health is
+// then good: silence says nothing about this node, and no answer would ever bring the score down again.
+func (pr *prober) isLastSurvivor() bool {
+	mayAnswer := func(e *entry) bool { return e != pr.table.self && !e.suspicion.unreachable }
+	return pr.table.Live() <= 2 && !slices.ContainsFunc(pr.table.live, mayAnswer)
 }
 
 // ping pings a member.
@@ -176,7 +186,9 @@ func (pr *prober) failed(now member.Time) {
 	if p.asked > 0 {
 		missing = p.asked - p.nacks
 	}
-	pr.health.adjust(missing)
+	if !pr.isLastSurvivor() {
+		pr.health.adjust(missing)
+	}
 	if p.target.state.Gone() {
 		return
 	}
