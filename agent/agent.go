@@ -359,29 +359,13 @@ func (a *Agent) watchNode() {
 	conflicts := a.node.SelectedEvents(a.ctx, func(e *hearsay.Event) bool {
 		return e.Kind == hearsay.NameConflict || e.Kind == hearsay.NameResolved
 	})
-	a.warnOfRival() // for what happened before the subscription
+	a.watchRival() // for what happened before the subscription
 	for range conflicts {
-		a.warnOfRival()
+		a.watchRival()
 	}
 	if a.ctx.Err() == nil {
 		<-a.node.Done()
 		a.end(fmt.Errorf("node stopped: %w", errors.Join(a.node.Err(), hearsay.ErrClosed)))
-	}
-}
-
-// warnOfRival logs, at both nodes, that two nodes have the same name.
-func (a *Agent) warnOfRival() {
-	members := a.node.Members()
-	self := members[0]
-	other, found := rivalOf(members)
-	if !found {
-		a.rival = member.NodeID{}
-		return
-	}
-	if a.rival != other.ID {
-		a.rival = other.ID
-		a.cfg.Logger.Warn("another node has the name of this one; rename one of them",
-			"name", self.Name, "other", other.ID, "addr", other.Addr, "holder", !self.NameConflict)
 	}
 }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
@@ -509,6 +510,30 @@ func TestTwoNodesOfOneNameAreWarnedOfOnBoth(t *testing.T) {
 		await(t, agent, func(all []api.Member) bool {
 			return slices.ContainsFunc(all, func(m api.Member) bool { return m.Conflict })
 		})
+	}
+}
+
+func TestAHostThatReplacesOneOfAPairIsNotToldToRenameItself(t *testing.T) {
+	testsize.Slow(t)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	dir := secret(t)
+	a, cfg := start(t, config("a", dir)), config("b", dir)
+	cfg.Seeds = []string{gossipOf(a)}
+	old := start(t, cfg)
+	if err := errors.Join(old.node.WaitReady(ctx), old.node.Close()); err != nil {
+		t.Fatal(err)
+	}
+	var log *logs
+	log, cfg.Logger = logged()
+	b := start(t, cfg)
+	pollUntil(ctx, t, func() bool {
+		m, _ := b.node.LookupID(old.node.Self().ID)
+		return m.State.Gone()
+	})
+	stop(t, b)
+	if text := log.text.String(); strings.Contains(text, "rename one of them") {
+		t.Errorf("the log:\n%s", text)
 	}
 }
 

@@ -190,13 +190,3 @@ func (a *Agent) nameOf(id member.NodeID) string {
 	m, _ := a.node.LookupID(id)
 	return m.Name
 }
-
-// rivalOf returns another live member with the name of this node, which is the first of the members.
-func rivalOf(members []hearsay.Member) (hearsay.Member, bool) {
-	for _, m := range members[1:] {
-		if m.Live() && m.Name == members[0].Name {
-			return m, true
-		}
-	}
-	return hearsay.Member{}, false
-}
