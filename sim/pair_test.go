@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // The active one of two nodes fails. The standby knows only that it cannot reach it, and takes
@@ -48,5 +49,22 @@ func TestTheSurvivorOfTwo(t *testing.T) {
 		}
 		l.Start(0)
 		l.AdvanceUntil(10*time.Second, "full views", l.Full)
+	}
+}
+
+func TestTheClockOfAMemberThatHasLeftIsNoLongerReported(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, Options{Nodes: 2, Seed: 1})
+	c.StartAll(0)
+	c.Skew(1, time.Minute)
+	c.Run(20 * time.Second)
+	survivor := view.Lens{ID: c.ID(0), Machine: c.Machine(0)}
+	if wrong := survivor.WrongClocks(); len(wrong) != 1 {
+		t.Fatalf("the wrong clocks are %+v", wrong)
+	}
+	c.Step(1, new(core.Leave))
+	c.Run(5 * time.Second)
+	if wrong := survivor.WrongClocks(); len(wrong) != 0 {
+		t.Errorf("after the goodbye, the wrong clocks are %+v", wrong)
 	}
 }
