@@ -34,20 +34,28 @@ var discard = slog.New(slog.DiscardHandler)
 // serverOf answers for a node "n.1" with a catalogue of its own.
 func serverOf(t testing.TB, set func(*Config)) (*Server, *catalog.Catalog) {
 	t.Helper()
+	return serverOn(t, nodeOf(t), set)
+}
+
+func nodeOf(t testing.TB) *hearsay.Node {
+	t.Helper()
 	cfg := hearsay.Local()
 	cfg.Name, cfg.Ring, cfg.Logger = "n.1", seal.DevRing(t.Name()), discard
 	node, err := hearsay.Start(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { node.Close() })
+	return node
+}
+
+func serverOn(t testing.TB, node *hearsay.Node, set func(*Config)) (*Server, *catalog.Catalog) {
+	t.Helper()
 	c, err := catalog.Start(catalog.Config{Node: node, Logger: discard})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		c.Close()
-		node.Close()
-	})
+	t.Cleanup(func() { c.Close() })
 	of := Config{Catalog: c.Reader, Name: "n.1", Logger: discard}
 	if set != nil {
 		set(&of)
