@@ -16,8 +16,11 @@ export RAPID_SEED ?= 20261220
 export GOGC ?= 400
 
 # All targets share their builds with CI. A plain "make test" shares them with "go run ./cmd/hearsay demo" instead.
+# It also leaves out the medium tests; see internal/lab/testsize.
 ifneq ($(MAKECMDGOALS)$(LARGE_TESTS),test)
 export GOFLAGS := $(shell tools/goflags)
+else
+export SMALL_TESTS ?= 1
 endif
 
 .PHONY: check test race lint pin vuln fuzz stores fleet spot swarm canary mutants model bench benchstat e2e golden cross test32 picture packages tag fmt
@@ -26,7 +29,7 @@ check: ## the rules of the tree; tests and the linter for the edited packages
 	tools/check
 
 # The linter has vet.
-test: ## every gate that needs only Go; LARGE_TESTS=1 adds the large simulations
+test: ## the small tests of all packages; SMALL_TESTS= adds the medium tests, and LARGE_TESTS=1 runs all
 	$(GO) test -vet=off -p $$(tools/jobs) -parallel $$(tools/jobs) $(PKG)
 
 # The detector would make each of the hundreds of commands in the scripts of cmd/hearsay sleep for a

@@ -30,10 +30,13 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 		Condition: func(name string) (bool, error) {
-			if name != "second-loopback" {
-				return false, errors.New("unknown condition")
+			switch name {
+			case "second-loopback":
+				return ports.HasSecondLoopback(), nil
+			case "small":
+				return testsize.OnlySmall(), nil
 			}
-			return ports.HasSecondLoopback(), nil
+			return false, errors.New("unknown condition")
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"start":  cmdStart,
