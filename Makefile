@@ -21,6 +21,7 @@ ifneq ($(MAKECMDGOALS)$(LARGE_TESTS),test)
 export GOFLAGS := $(shell tools/goflags)
 else
 export SMALL_TESTS ?= 1
+TOOLEXEC = -toolexec="'$(CURDIR)/tools/nodwarf'"
 endif
 
 .PHONY: check test race lint pin vuln fuzz stores fleet spot swarm canary mutants model bench benchstat e2e golden cross test32 picture packages tag fmt
@@ -30,7 +31,7 @@ check: ## the rules of the tree; tests and the linter for the edited packages
 
 # The linter has vet.
 test: ## the small tests of all packages; SMALL_TESTS= adds the medium tests, and LARGE_TESTS=1 runs all
-	$(GO) test -vet=off -p $$(tools/jobs) -parallel $$(tools/jobs) $(PKG)
+	$(GO) test $(TOOLEXEC) -vet=off -p $$(tools/jobs) -parallel $$(tools/jobs) $(PKG)
 
 # The detector would make each of the hundreds of commands in the scripts of cmd/hearsay sleep for a
 # second at its end.
