@@ -154,6 +154,7 @@ func (w *world) gateway(change func(*Config)) *site {
 
 func TestWatchersOutliveGatewaysAndNeverGetAnEmptyList(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	t.Parallel()
 	w := newWorld(t, "us", "us", "eu", "eu")
 	gateways := []*site{w.gateway(nil), w.gateway(nil), w.gateway(nil), w.gateway(nil)}

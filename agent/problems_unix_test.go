@@ -104,6 +104,7 @@ func awaitProblems(t *testing.T, list func(context.Context) ([]api.AgentProblem,
 
 func TestAnAgentWhoseFilesHangGoesOnAndTellsTheOthers(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	t.Parallel()
 	var log valve
 	dir := secret(t)

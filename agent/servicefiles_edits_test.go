@@ -85,6 +85,7 @@ func (l fileLayout) judge(own *catalog.Own, name string, edit, other fileEdit) e
 
 func TestNoEditOfTwoServicesLeavesOneWithoutItsChecks(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	cfg, write := serviceDir(t)
 	dir := cfg.ServiceDir
 	cfg.ServiceDir, cfg.Logger = "", slog.New(slog.DiscardHandler)

@@ -81,6 +81,7 @@ func TestTheFaultsOfAReloadAreObservedUntilTheyAreCorrected(t *testing.T) {
 
 func TestAMemberWithAnotherDatacenterNameIsObservedWhileItRuns(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	t.Parallel()
 	cfg := config("a", secret(t))
 	cfg.Datacenter = "eu"

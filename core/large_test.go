@@ -91,6 +91,7 @@ func newFullTable(b testing.TB) *fullTable {
 
 func TestThousandsOfDeadMembersAreForgottenInSmallSteps(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	f := newFullTable(t)
 	f.now = f.now.Add(f.cfg.Timing.DeadRetention)
 	for end := f.now.Add(10 * time.Second); f.now < end; f.now = max(f.now, f.Deadline()) {
@@ -178,6 +179,7 @@ func BenchmarkLongestStep(b *testing.B) {
 // The peer knows few members, so its digest has a single bucket.
 func TestATableThatExceedsAFrameIsListedInParts(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	const members = 40_000
 	cfg := scattered(0).config(1)
 	cfg.MembersMax = 1 + members

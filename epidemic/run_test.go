@@ -25,6 +25,7 @@ func mixed(p Protocol, order Order, outage Outage) Config {
 }
 
 func TestResultDoesNotDependOnCores(t *testing.T) {
+	testsize.Medium(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	for _, p := range Protocols() {
 		for _, order := range []Order{Sync, Turn} {
@@ -276,6 +277,7 @@ func TestNamesRoundTrip(t *testing.T) {
 
 func TestMillionNodesFitInLittleMemory(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	used := heap.Allocated(func() {
 		if _, err := Run(t.Context(), base(1_000_000, 1, PushPull, 1), nil); err != nil {
 			t.Fatal(err)

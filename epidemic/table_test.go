@@ -210,6 +210,7 @@ func (c *cell) skipIfLarge(t *testing.T) {
 }
 
 func TestTableWithoutFaultsIsReproduced(t *testing.T) {
+	testsize.Medium(t)
 	for _, c := range faultlessCells() {
 		t.Run(c.String(), func(t *testing.T) {
 			c.skipIfLarge(t)
@@ -232,6 +233,7 @@ func TestTableWithLossAndDeadNodesIsReproduced(t *testing.T) {
 // The mean field's errors from a hundred nodes up, as the table's source states
 // them, plus what the table's own runs leave open.
 func TestMeanFieldIsAsGoodAsStated(t *testing.T) {
+	testsize.Medium(t)
 	stated := map[Protocol]float64{Push: 0.23, PushPull: 0.19, Pull: 0.70}
 	for _, c := range append(faultlessCells(), faultyCells()...) {
 		if c.cfg.Nodes < 100 {
@@ -246,6 +248,7 @@ func TestMeanFieldIsAsGoodAsStated(t *testing.T) {
 }
 
 func TestExactChainGivesTheTableForSmallClusters(t *testing.T) {
+	testsize.Medium(t)
 	for _, c := range faultlessCells() {
 		if c.cfg.Nodes > 100 {
 			continue
@@ -266,6 +269,7 @@ func TestExactChainGivesTheTableForSmallClusters(t *testing.T) {
 }
 
 func TestPayloadsPerNodeAreThoseOfTheTable(t *testing.T) {
+	testsize.Medium(t)
 	want := map[Protocol][5]float64{
 		Push:     {7.98, 8.46, 9.03, 9.84, 9.91},
 		Pull:     {1.00, 1.26, 1.50, 1.72, 1.95},

@@ -72,6 +72,7 @@ func describes(t *testing.T, cfg Config) {
 
 // With faults, the chain is compared with an independent simulation.
 func TestExactChainDescribesFaults(t *testing.T) {
+	testsize.Medium(t)
 	for _, protocol := range []Protocol{Push, Pull, PushPull, InfectAndDie} {
 		cfg := base(20, 2, protocol, 20_000)
 		cfg.Loss, cfg.Dead = .2, .15
@@ -83,6 +84,7 @@ func TestExactChainDescribesFaults(t *testing.T) {
 // passes on less.
 func TestExactChainDescribesTurns(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, protocol := range []Protocol{Push, Pull, PushPull, InfectAndDie} {
 		for _, start := range []int{0, 6} {
 			cfg := base(7, 2, protocol, 20_000)
@@ -109,6 +111,7 @@ func TestForwardOnceResidue(t *testing.T) {
 
 // P(all) = exp(-n e^-lambda) at a thousand nodes.
 func TestForwardOnceReachesAll(t *testing.T) {
+	testsize.Medium(t)
 	for fanout, want := range map[int]float64{8: .715, 11: .983, 14: .999} {
 		cfg := base(1_000, fanout, InfectAndDie, 400)
 		near(t, "limit", math.Exp(-1_000*math.Exp(-float64(fanout))), want, 6e-4)
@@ -128,6 +131,7 @@ func TestForwardOnceReachesAll(t *testing.T) {
 // thousand nodes. One by one is the ODE; lockstep does better per round.
 func TestRumorMongeringLeavesItsResidue(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	byTurn := []struct{ ode, s, m float64 }{
 		{.203, .202, 1.60}, {.0595, .059, 2.82}, {.0198, .0195, 3.92}, {.0070, .0066, 4.97}, {.0025, .0022, 5.99},
 	}
@@ -158,6 +162,7 @@ func TestRumorMongeringLeavesItsResidue(t *testing.T) {
 
 // Every variant of rumor mongering by push obeys s = e^-m.
 func TestResidueFollowsFromCopies(t *testing.T) {
+	testsize.Medium(t)
 	for _, order := range []Order{Sync, Turn} {
 		for p := FeedbackCounter; p <= BlindCoin; p++ {
 			cfg := base(1_000, 1, p, 150)
@@ -173,6 +178,7 @@ func TestResidueFollowsFromCopies(t *testing.T) {
 }
 
 func TestMeanFieldDescribesEveryStoppingProtocol(t *testing.T) {
+	testsize.Medium(t)
 	for _, p := range []Protocol{InfectAndDie, FeedbackCounter, FeedbackCoin, BlindCounter, BlindCoin} {
 		for _, outage := range []Outage{Forever, PerRound} {
 			cfg := base(5_000, 3, p, 20)
@@ -191,6 +197,7 @@ func TestMeanFieldDescribesEveryStoppingProtocol(t *testing.T) {
 }
 
 func TestMeanFieldDescribesOutagesPerRound(t *testing.T) {
+	testsize.Medium(t)
 	for _, p := range []Protocol{Push, Pull, PushPull, Digest} {
 		cfg := base(2_000, 2, p, 100)
 		cfg.Dead, cfg.Outage = .2, PerRound
@@ -210,6 +217,7 @@ func TestMeanFieldDescribesOutagesPerRound(t *testing.T) {
 // the mean field assumes. This holds for push; pull also depends on the luck of the first
 // rounds, which the mean field does not have.
 func TestSeveralUpdatesLieBetweenOneAndIndependentOnes(t *testing.T) {
+	testsize.Medium(t)
 	for _, fanout := range []int{1, 2, 3} {
 		cfg := base(1_000, fanout, Push, 60)
 		cfg.Updates = 20

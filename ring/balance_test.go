@@ -52,6 +52,7 @@ func shares(r *Ring) []float64 {
 // The figures of the package comment: go test ./ring -run Balance -v
 func TestBalance(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, tt := range []struct {
 		rings, n, tokens            int
 		deviation, average, largest float64 // upper bounds, a little above what was measured

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 func TestAProgramWithADataDirectoryGetsAKeyThatItMissed(t *testing.T) {
+	testsize.Medium(t)
 	t.Run("no memo", func(t *testing.T) {
 		missKeys(t, Config{Restart: func() { t.Error("it is to restart, and would keep its facts") }})
 	})

@@ -412,6 +412,7 @@ func TestExpulsionsThatMakeNoSense(t *testing.T) {
 
 // A member was left out, or had left, and makes a key of its own. The other one is alone then.
 func TestALoneNodeTakesNoKeyFromAMemberThatItLeftBehind(t *testing.T) {
+	testsize.Medium(t)
 	for name, leaveBehind := range map[string]func(*testing.T, *cluster){
 		"left out here":      func(t *testing.T, c *cluster) { c.nodes[0].replaceWithout(t, "n2") },
 		"left out elsewhere": func(t *testing.T, c *cluster) { c.nodes[1].replaceWithout(t, "n2") },
@@ -606,6 +607,7 @@ func TestTheProblemOfAFullDiskEndsWithIt(t *testing.T) {
 
 // Rotations within a second count ahead of the clock, and a member that is away accepts only a key of a later use.
 func TestAMemberThatWasAwayGetsTheKeyOfAnExpulsionAfterQuickRotations(t *testing.T) {
+	testsize.Medium(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		for range 20 {

@@ -17,6 +17,7 @@ import (
 // expelled node and each other, and get the key by themselves, from an operator, or in a file. The expelled node
 // writes all the time. It never gets a key, and nothing that it writes gets in.
 func TestNothingThatAnExpelledNodeWritesAfterwardsGetsIn(t *testing.T) {
+	testsize.Medium(t)
 	for seed := range schedules() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playReturns(t, rand.New(rand.NewPCG(testseed.Shift(seed), 7))) })

@@ -146,6 +146,7 @@ func TestANewKeyForTheSurvivorsCostsNoWrite(t *testing.T) {
 }
 
 func TestANewKeyForAStoppedClusterWaitsForNobody(t *testing.T) {
+	testsize.Medium(t)
 	for _, tc := range []struct {
 		name        string
 		size, start int

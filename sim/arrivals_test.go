@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -70,6 +71,7 @@ func TestNodesThatStartOneByOneWithoutUDPBootstrapSoon(t *testing.T) {
 
 // A rolling restart stops the next node as soon as one is ready. An agent publishes its services while it joins.
 func TestAllHaveTheMetadataOfARestartedNodeSoonAfterItIsReady(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	const soon = 550 * time.Millisecond // a simulated member has no handshake that brings the record, so it needs the broadcast twice
 	for _, nodes := range []int{3, 7, 40, 150} {

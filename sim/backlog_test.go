@@ -54,6 +54,7 @@ func behindOneLink(t *testing.T, seed uint64) (*Cluster, []int) {
 }
 
 func TestABacklogDelaysNoOtherWriter(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for seed, size := range []int{300, 5000} {
 		c, all := behindOneLink(t, uint64(seed))
@@ -219,6 +220,7 @@ func TestReplacedValuesOfABacklogAreSkipped(t *testing.T) {
 }
 
 func TestABacklogWaitsOnlyForBandwidth(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		trouble func(*Cluster)

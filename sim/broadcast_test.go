@@ -57,6 +57,7 @@ func (u uploads) Meddle(from, _ int, p *core.Packet) sim.Fate {
 }
 
 func TestAllMembersPassOnEqualSharesOfALargeBroadcast(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	const nodes, size = 31, 1_950_000 // two chunks for each helper
 	sent := make(uploads, nodes)
@@ -143,6 +144,7 @@ func TestTheSenderIsNoBottleneckOnSlowLinksOrInSmallZones(t *testing.T) {
 }
 
 func TestFewCopiesOfLargeMetadataCrossZones(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	const nodes, size = 30, 60_000
 	crossing := testseed.Median(5, func(seed uint64) int {
@@ -166,6 +168,7 @@ func TestFewCopiesOfLargeMetadataCrossZones(t *testing.T) {
 
 // Members of both zones are cut off, and the sender dies meanwhile.
 func TestAMessageForOneZoneIsRepairedWithinIt(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	const nodes, size = 12, 1 << 20
 	for seed := range uint64(5) {
@@ -256,6 +259,7 @@ func TestANewNodeLoadsTheFactsFromItsOwnZone(t *testing.T) {
 }
 
 func TestABroadcastReachesMembersThatChangeTheirZone(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	const nodes = 12
 	for seed := range uint64(20) {
@@ -335,6 +339,7 @@ func TestMessagesToAMemberFlowSoonAfterItsAbsence(t *testing.T) {
 
 // A relay may arrive before the contact has said what was published before the join.
 func TestANodeThatHasCrashedGetsNoOldMessageAgain(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for seed := range uint64(20) {
 		lab := sim.New(t, sim.Options{Nodes: 6, Seed: seed, KeepDisk: true, Network: sim.Network{Latency: 2 * time.Millisecond, Jitter: time.Millisecond}})

@@ -58,6 +58,7 @@ func TestSendersWaitWhenMoreIsUnderWayThanMembersKeep(t *testing.T) {
 
 // All chunks of a message are lost during an overload. The budget does not pay for new copies, although the link is idle by then.
 func TestTheLastMemberGetsItsLastChunksAfterAnOverload(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	took := testseed.Median(9, func(seed uint64) time.Duration {
 		loss, arrived := new(frameLoss), false

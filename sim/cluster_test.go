@@ -47,6 +47,7 @@ func span(from, to int) []int {
 
 func TestIdleClusterSendsTwoPacketsANodeAndSecond(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	t.Parallel()
 	for _, n := range []int{8, 32, 100} {
 		bytes := testseed.Median(3, func(seed uint64) float64 {

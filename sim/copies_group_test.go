@@ -86,6 +86,7 @@ func (c *commits) measure(span time.Duration) time.Duration {
 const lanLatency = 250 * time.Microsecond
 
 func TestConcurrentClientsShareOneSync(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for _, clients := range []int{4, 16, 64} {
 		c := newCommits(t, lanLatency)

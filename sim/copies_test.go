@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/view"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -178,6 +179,7 @@ func TestAnAbandonedWaitSendsNothingMore(t *testing.T) {
 
 // In a large cluster a writer's broadcasts go directly to few members, so they do not test the paths to the others.
 func TestRequestsToSaveGoAroundBlockedUDP(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for _, link := range [][2]int{{0, 1}, {1, 0}, {0, 2}, {2, 0}} {
 		lab, _ := labWithCopies(t, 60, true)

@@ -93,6 +93,7 @@ func TestCorpusSmallHeals(t *testing.T) {
 // Random faults occur for some minutes, then the network works. In the end every node lists all
 // others as alive, all replicas agree, and the cluster sends only probes.
 func TestCorpusFaults(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for _, seed := range seeds(t, 25, 1000) {
 		faults(t, seed)

@@ -63,6 +63,7 @@ func slowestSmallMessage(t *testing.T, seed uint64) time.Duration {
 
 // All later writes wait for a lost one, and only a question confirms them afterwards.
 func TestSmallWritesPassAFloodOfLargeMessages(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	const nodes, seeds, writes = 4, 7, 40
 	confirmed := 0

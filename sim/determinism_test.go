@@ -38,6 +38,7 @@ func eventful(t *testing.T, seed uint64) uint64 {
 }
 
 func TestSameSeedSameRun(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	if a, b := eventful(t, 7), eventful(t, 7); a != b {
 		t.Errorf("the same seed gave two hashes: %x, %x", a, b)

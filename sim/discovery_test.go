@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -73,6 +74,7 @@ func TestMembersStayInDiscoveryOverRepeatedPartitions(t *testing.T) {
 
 // Half of a cluster dies for good. Discovery drops these members only after ten minutes.
 func TestAPartitionSuspectedIsBelievedInTheEnd(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	l := New(t, Options{Nodes: 8, Seed: 1})
 	for i := range 4 {
@@ -111,6 +113,7 @@ func TestFewFailuresHoldNobody(t *testing.T) {
 // A link that fails for 20 s and works for 20 s makes a member flap. Programs that read discovery
 // see it leave once, and return when it has been stable for a while.
 func TestAFlappingMemberReturnsOnce(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	l := New(t, Options{Nodes: 12, Seed: 1})
 	n, flapping := l.Node(0), l.Node(5)

@@ -149,6 +149,7 @@ func TestANodeJoinsRightAfterLargeWrites(t *testing.T) {
 }
 
 func TestATransferResumesWhenItsSourceDies(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	link := slowLinks[0]
 	lab := newSlowLab(t, link)
@@ -165,6 +166,7 @@ func TestATransferResumesWhenItsSourceDies(t *testing.T) {
 }
 
 func TestATransferResumesAfterAPartition(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	link := slowLinks[0]
 	lab := newSlowLab(t, link)
@@ -216,6 +218,7 @@ func TestMetadataPassesASlowLinkOnce(t *testing.T) {
 }
 
 func TestLargeMessagesPassASlowLinkOnce(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for _, link := range []slowLink{
 		{mbit: 10, trip: time.Millisecond, values: 2, size: 4 << 20},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -47,6 +48,7 @@ func TestANodeIsNotLoadedWhileABatchIsOnItsWay(t *testing.T) {
 }
 
 func TestALoadedNodeHasAllFactsAndMetadata(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		name        string

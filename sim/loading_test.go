@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -35,6 +36,7 @@ func rejoin(lab *sim.Lab, onStart func(*sim.Node)) *sim.Node {
 
 // A node that starts without facts is loading from its join until its readers see those of its seed.
 func TestANewNodeIsLoadingUntilItHasTheFacts(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	const quiet, writing = 0, 250 * time.Millisecond
 	for _, tt := range []struct {

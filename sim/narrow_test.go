@@ -87,6 +87,7 @@ func passLargestValue(t *testing.T, opts sim.Options, kbit int, way string) (too
 }
 
 func TestSeldomLargeWritesReuseTheirConnections(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for _, nodes := range []int{3, 12} {
 		steady := testseed.Median(7, func(seed uint64) int {

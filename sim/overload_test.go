@@ -184,6 +184,7 @@ func TestAMemberThatKeepsHoldingWritesUpIsNamedUntilItIsPrompt(t *testing.T) {
 
 // The writer meets each stall at the same point, so its round trips are as steady as those of a long route.
 func TestASteadyWriterFindsACPUQuotaInAnyPhase(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for seed := range uint64(30) {
 		c, waited := formed(t, 5, seed), time.Duration(0)
@@ -200,6 +201,7 @@ func TestASteadyWriterFindsACPUQuotaInAnyPhase(t *testing.T) {
 }
 
 func TestWritesWaitForShortPausesAndNotForACPUQuota(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	const ms, writes = time.Millisecond, 600
 	for name, tt := range map[string]struct {
@@ -288,6 +290,7 @@ func TestDeliveriesStayAtTheirPeakUnderOverload(t *testing.T) {
 
 // Loss is no overload: nobody falls back, and no member is taken for slow.
 func TestLossIsRepairedAtFullSpeed(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	setbacks := testseed.Median(7, func(seed uint64) (setbacks int) {
 		c := formed(t, 5, seed)
@@ -353,6 +356,7 @@ func TestACrashIsNoticedAfterADelayHasGrownForGood(t *testing.T) {
 
 // A queue excuses silence, but not a host that refuses connections.
 func TestACrashIsNoticedWhileAQueueStands(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for _, nodes := range []int{3, 12} {
 		for _, trip := range []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second} {
@@ -383,6 +387,7 @@ func TestNodesWithoutCPUTimeForTheirProbesAccuseNobody(t *testing.T) {
 
 // A firewall refuses at once, while the answers of its member wait. Behind the longest queue that one is also busy.
 func TestAMemberBehindAFirewallAndAQueueStaysAlive(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for _, trip := range []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second} {
 		for seed := range uint64(8) {
@@ -432,6 +437,7 @@ func behindQueue(t *testing.T, nodes int, seed uint64, trip time.Duration) *Clus
 
 // Many answers are late, and others are not.
 func TestJitterIsNoOverload(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	const nodes, rate, seconds = 6, 50, 20
 	for _, jitter := range []time.Duration{250 * time.Millisecond, 500 * time.Millisecond} {

@@ -6,12 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
 // After a long absence the source is a minority until the others return. With several returns, transfers overlap.
 // If most nodes restart while writes are still spreading, a node may need another comparison.
 func TestARestartedNodeIsCurrentOnceItIsReady(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for _, test := range []struct {
 		nodes, restarts int

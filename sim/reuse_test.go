@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // publishAll lets n0 publish messages that are filled with a letter.
@@ -32,6 +33,7 @@ func requireAccounted(t *testing.T, c *Cluster, first, second int) {
 }
 
 func TestMessagesWithReusedNumbersAreReported(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for name, rollBack := range map[string]func(c *Cluster, resume func()){
 		"soon":          func(_ *Cluster, resume func()) { resume() },

@@ -10,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/copies"
 	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // snapshotted returns a cluster of four, and a function that resumes n0 from a snapshot of its memory at this moment. A
@@ -43,6 +44,7 @@ func requireValue(t *testing.T, c *Cluster, key, want string) {
 }
 
 func TestAResumedSnapshotLosesNoWrite(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	meanwhile := map[string]func(*Cluster){
 		"soon":           func(c *Cluster) { c.Run(6 * time.Second) },

@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
@@ -36,6 +37,7 @@ func (c *Cluster) joinAt(i, contact int) {
 func (c *Cluster) isReady(i int) bool { return c.Machine(i).Loading().Err == nil }
 
 func TestOnlyTheSmallerSideWaitsWhenClustersMeet(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	const keys = 50
 	for _, sizes := range [][2]int{{1, 3}, {3, 1}, {2, 3}, {3, 2}, {3, 3}} {
@@ -173,6 +175,7 @@ func (s *stateCounter) Meddle(_, _ int, p *core.Packet) Fate {
 }
 
 func TestAStartCostsANodeTheSameInAClusterOfAnySize(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	for name, start := range map[string]func(c *Cluster, i int){
 		"one seed":    func(c *Cluster, i int) { c.Start(i, span(0, min(i, 1))...) },
@@ -226,6 +229,7 @@ func TestAClusterWithoutUDPBootstrapsInSeconds(t *testing.T) {
 func (c *Cluster) startWithSeeds(i int) { c.Start(i, 0, 1, 2) }
 
 func TestSeedsBootstrapWhileNodesKeepArriving(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	const nodes = 40
 	for seed := range uint64(6) {
@@ -243,6 +247,7 @@ func TestSeedsBootstrapWhileNodesKeepArriving(t *testing.T) {
 }
 
 func TestACrowdWaitsForTheDataThatOneOfItsSeedsHasFound(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	const nodes, holder, keys = 25, 24, 20
 	for seed := range 6 {

@@ -16,6 +16,7 @@ import (
 // fallback to TCP and the initial sync. A change that is meant to keep the behavior must keep their hashes.
 func TestSameHashInEveryProcessAndBuildUnderStress(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	const golden = "testdata/stress-hashes.txt"
 	var got strings.Builder
 	for _, stress := range []struct {

@@ -14,6 +14,7 @@ import (
 // The prompt responses from a node's own site must not hide the queue on that link.
 func TestOverloadBetweenTwoSitesEndsWithItsCause(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	sentInTenSeconds := func(c *Cluster) float64 {
 		before := c.Stats()
 		c.Run(10 * time.Second)

@@ -129,6 +129,7 @@ func TestSidesThatNeverMetLearnHowMuchTheyMissed(t *testing.T) {
 
 // One member alone knows of a message, and is back for a moment only. All others hear of it.
 func TestNewsOfAMissedMessageReachesAll(t *testing.T) {
+	testsize.Medium(t)
 	t.Parallel()
 	const nodes = 40
 	l := New(t, Options{Nodes: nodes, Seed: 1})

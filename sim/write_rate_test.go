@@ -31,6 +31,7 @@ func acceptedMB(t *testing.T, c *Cluster) int {
 
 func TestOnlyABacklogLimitsTheWriteRate(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	t.Parallel()
 	for _, nodes := range []int{1, 2} {
 		if got := acceptedMB(t, formed(t, nodes, 1)); got != 60 {

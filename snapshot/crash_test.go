@@ -83,6 +83,7 @@ func number(records []snapshot.Record) (k uint64, whole bool) {
 // damage. The next process goes on from there, even if it crashes too.
 func TestCrashAtEveryCallLosesNothingAcknowledged(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	const saves, seeds = 5, 30
 	dry := snapshottest.NewDisk(0)
 	if err := new(history).live(dry, saves); err != nil {
@@ -121,6 +122,7 @@ func TestCrashAtEveryCallLosesNothingAcknowledged(t *testing.T) {
 // still find an acknowledged state: the file that failed is not synced again.
 func TestRefusalThenCrashLosesNothingAcknowledged(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, op := range []snapshottest.Op{
 		snapshottest.Create, snapshottest.Write, snapshottest.Sync, snapshottest.Rename, snapshottest.SyncDir, snapshottest.Remove,
 	} {

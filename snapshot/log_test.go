@@ -172,6 +172,7 @@ func TestCrashesFindALogThatSkipsASync(t *testing.T) {
 
 func TestLogLosesNothingAcknowledgedIfAnyCallFails(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, op := range []snapshottest.Op{
 		snapshottest.Create, snapshottest.Append, snapshottest.Write, snapshottest.Sync, snapshottest.Close,
 		snapshottest.Rename, snapshottest.Remove, snapshottest.SyncDir, snapshottest.List,
@@ -315,6 +316,7 @@ func TestLogKeepsTheFilesSinceTheSnapshotBeforeTheLast(t *testing.T) {
 
 func TestLogIsLargeWhenItOutgrowsItsSnapshot(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	_, w := worked(t, "s")
 	w.size = 999_000
 	for _, want := range []int{9, 10} { // 16 MiB, and then the 20 MB of the snapshot
@@ -336,6 +338,7 @@ func TestLogIsLargeWhenItOutgrowsItsSnapshot(t *testing.T) {
 // One flipped bit costs two records at most, and none if other files have the same. The damaged file
 // is kept, and so is the snapshot before it.
 func TestLogRecoversAllThatCanBeRead(t *testing.T) {
+	testsize.Medium(t)
 	for _, tt := range []struct {
 		steps      string
 		generation int

@@ -68,6 +68,7 @@ func TestWalksDoNotAllocate(t *testing.T) {
 // most 4 bytes per input byte, plus 64 KiB.
 func TestHostileInputAllocatesInProportion(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	check := func(name string, input []byte, decode func()) {
 		if got, limit := heap.Allocated(decode), uint64(4*len(input)+64<<10); got > limit {

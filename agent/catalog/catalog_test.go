@@ -105,6 +105,7 @@ func TestAStatusComesWithItsOutput(t *testing.T) {
 
 func TestADeadNodesInstancesLeaveTheAnswers(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	inCluster(t, 5, func(t *testing.T, c *cluster) {
 		c.must(c.all[1].Register(webService("web-2"), false))
 		kept := webService("web-kept")

@@ -55,6 +55,7 @@ func sendAsync(ctx context.Context, s *Server, request string) <-chan *httptest.
 
 func TestTheSmallerSideOfAPartitionSaysHowOldItIs(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	synctest.Test(t, func(t *testing.T) {
 		var cut atomic.Bool
 		all := threeAgents(t, &cut)

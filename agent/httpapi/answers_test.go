@@ -135,6 +135,7 @@ func TestAnAnswerWithTooManyDecisionsIsSharedOnlyAmongEqualRights(t *testing.T) 
 // Each reader stalls with another version. Together they need more than the bound.
 func TestStalledReadersHoldNoMoreThanTheBoundAndStillGetTheirAnswers(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	c, d := newAnswers(), &catalogOf{names: strings.Split("abcdefghijklmnop", ""), padding: strings.Repeat("x", 1<<20)}
 	var stalled []*cached
 	for version := range uint64(6) {

@@ -40,6 +40,7 @@ func indexedReads(t *testing.T, nodeID string) (paths []string) {
 // If the body of an answer changes, its index grows; otherwise a blocking query would sleep on.
 func TestAnIndexGrowsWheneverItsAnswerChanges(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	const nodeID = "40e4a748-2192-161a-0510-9bf59fe950b5"
 	_, addr := withCatalog(t, "a")
 	random := rand.New(rand.NewPCG(26, 7))

@@ -109,6 +109,7 @@ func BenchmarkBurst(b *testing.B) {
 
 func TestARelayedEventAllocatesItsContentAlone(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	m := newMesh(t, 16)
 	payload := make([]byte, 64)
 	for range 100 {

@@ -33,6 +33,7 @@ func (w *world) checkReceipts(origin int) {
 // Whatever the network does, each member gets each message once, ordered messages in their order, and
 // no receipt counts more members than have the message.
 func TestRandomFaultsLoseNothing(t *testing.T) {
+	testsize.Medium(t)
 	for seed := range testsize.Pick[uint64](5, 20, 40) {
 		t.Logf("seed %d", seed) // shown if it fails
 		r := rand.New(rand.NewPCG(seed, 11))
@@ -484,6 +485,7 @@ func TestANewcomerDoesNotKeepOthersFromAsking(t *testing.T) {
 
 func TestLargeEventsReachEverybodyWhole(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, size := range []int{1000, 2000, wire.ChunkSize, 300_000, 4 << 20} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			w := newWorld(t, 25, 1)
@@ -701,6 +703,7 @@ func TestWaitingMessagesAreDeliveredWhenTheirOriginRestarts(t *testing.T) {
 // since the spans that it passes on leave its own place out.
 func TestDeepTreesSendNothingTwice(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, n := range []int{26, 64, 200} {
 		w := newWorld(t, n, 1)
 		w.acquainted(2 * time.Millisecond)

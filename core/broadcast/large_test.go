@@ -117,6 +117,7 @@ func TestACrashedMemberDoesNotStopLargeMessages(t *testing.T) {
 // A member that was silent while others published many large messages pulls them afterwards.
 func TestASilentMemberPullsLargeMessagesLater(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	w := newWorld(t, 4, 5, func(cfg *Config) { cfg.Limits.WindowBytes = 256 << 20 })
 	w.acquainted(2 * time.Millisecond)
 	n, silent := w.nodes[0], w.nodes[2]

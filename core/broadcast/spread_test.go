@@ -48,6 +48,7 @@ func TestACleanNetworkCarriesOneCopyToEach(t *testing.T) {
 // This checks the design's figures for 1,000 members with 50 ms of delay and 5 % loss.
 // 50 of the members have crashed but are still in the shared view.
 func TestLossAndTheDeadCostLittle(t *testing.T) {
+	testsize.Medium(t)
 	seeds := testsize.Pick[uint64](1, 4, 4)
 	for seed := range seeds {
 		w := newWorld(t, 1000, seed)

@@ -70,6 +70,7 @@ func reconcile(t testing.TB, own, peer *Encoder, ownItems, peerItems []Item) (di
 
 func TestReconcilingCostsTheDifferenceAndNotTheSet(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	shared := items(common, 100_000)
 	for _, c := range []struct{ differ, runs, size int }{
 		{0, 1, 1_200}, {10, 1, 1_200}, {1_000, 2, 60_000}, {10_000, 3, 600_000},
@@ -99,6 +100,7 @@ func symbolsFor(own, peer *Encoder) int {
 // As in the paper: 1.35 symbols an item for many, and some 1.7 for a few.
 func TestOverheadIsThatOfThePaper(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, c := range []struct {
 		differ, trials int
 		most           float64

@@ -65,6 +65,7 @@ func (w *world) until(limit time.Duration, tip Block, nodes ...int) {
 // all nodes end with the same chain.
 func TestAllHoldOneChain(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	const nodes, late, lost, size = 12, 11, 5, 100_000
 	for seed := range uint64(2) {
 		w := newWorld(t, sim.Options{Nodes: nodes, Seed: seed, Network: sim.Network{Latency: time.Millisecond, Jitter: time.Millisecond, Loss: .1}})

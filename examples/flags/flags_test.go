@@ -59,6 +59,7 @@ func (b *boards) until(limit time.Duration, nodes []int, name, value string) {
 // the cut heals, all nodes show the same one of the two values.
 func TestAllAgreeAfterAPartition(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	if first, again := partition(t, 1), partition(t, 1); !slices.Equal(first, again) {
 		t.Error("two runs with the same random seed saw different changes")
 	}

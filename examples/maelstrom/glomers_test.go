@@ -163,6 +163,7 @@ func TestEachValueReachesAllNodesOnceAfterAPartition(t *testing.T) {
 // Challenges 3d and 3e. Half of their 100 requests a second are reads, which cause no messages.
 func TestBatchesTradeTimeForMessages(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, c := range []struct {
 		cfg      Config
 		messages float64 // per request

@@ -9,6 +9,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 const initAlone = `{"id":0,"src":"c0","dest":"n0","body":{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0"]}}`
@@ -94,6 +96,7 @@ func TestInitMustNameTheNode(t *testing.T) {
 
 // A value may be larger than what one message between nodes holds.
 func TestLargeValues(t *testing.T) {
+	testsize.Medium(t)
 	nodes := map[string]*Node{"n0": newNode(t), "n1": newNode(t), "n2": newNode(t)}
 	for name, n := range nodes {
 		n.Line(0, []byte(`{"src":"c0","dest":"","body":{"type":"init","msg_id":1,"node_id":"`+name+`","node_ids":["n0","n1","n2"]}}`))

@@ -47,6 +47,7 @@ func allCount(limiters []*Limiter, want int64) func() bool {
 
 func TestCountsSurviveAPartitionAndARestartOfAllNodes(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	lab := sim.New(t, sim.Options{Nodes: 20, Seed: 1, KeepDisk: true})
 	limiters := make([]*Limiter, lab.Len())
 	lab.OnStart(func(n *sim.Node) { limiters[n.Index()] = NewLimiter(n, n.Now) })

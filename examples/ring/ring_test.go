@@ -212,6 +212,7 @@ func TestNothingAcknowledgedIsLostInACrash(t *testing.T) {
 // newer of two values stays, and no key is without one that was acknowledged.
 func TestNothingAcknowledgedIsLostInAPartition(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, seed := range seeds {
 		w := newTown(t, 9, seed)
 		all, left, right := sim.Span(0, 9), sim.Span(0, 4), sim.Span(4, 9)
@@ -446,6 +447,7 @@ func TestAHintForAMemberThatHasLeftTheRingGoesToThePresentHomes(t *testing.T) {
 // The same cache over real nodes.
 func TestStory(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	var out strings.Builder
 	if err := story(t.Context(), &out); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())

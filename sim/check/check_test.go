@@ -58,6 +58,7 @@ func TestSunnyClusterViolatesNothing(t *testing.T) {
 // the invariants are really checked.
 func TestFaultsViolateNothing(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	var checks [invariants]uint64
 	for seed := range uint64(8) {
 		n := 6 + 4*int(seed)

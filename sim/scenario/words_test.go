@@ -91,6 +91,7 @@ func TestEveryWordWorks(t *testing.T) {
 }
 
 func TestTimesAreKept(t *testing.T) {
+	testsize.Medium(t)
 	res := play(t, "nodes 8\nat 2s kill 3\nthen expect dead 3 within 1m\nafter 3s set 1 k v\nat 3s set 1 k w\nat 1h end")
 	dead, _ := said(res, "as expected: dead 3")
 	if at, _ := said(res, "kill 3"); at != 2*time.Second {
@@ -468,6 +469,7 @@ func TestProfilesAreNamed(t *testing.T) {
 
 // With such a latency, the views stay right for minutes only in a rare run.
 func TestViewsThatAreRightForAMomentAreNoCluster(t *testing.T) {
+	testsize.Medium(t)
 	formed := 0
 	for seed := range uint64(8) {
 		opts := options(t, "nodes 4\nlatency 1m\nat 1s end")

@@ -17,6 +17,7 @@ import (
 // A few random seeds; make stores plays many.
 func TestStoresKeepTheirPromises(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	const plans = 40
 	sum := Search(Draw, testseed.Shift[swarm.Seed](1), plans)
 	if sum.Found != nil {

@@ -18,6 +18,7 @@ var (
 // A seed that fails here also fails in hearsay sim swarm, which shrinks it.
 func TestOverloads(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	total := &Total{Faults: make(map[Op]int)}
 	runs := cmp.Or(*overloadRuns, testsize.Pick(2, 2, 8))
 	for seed := testseed.Shift(Seed(*overloadSeed)); total.Runs < runs; seed++ {

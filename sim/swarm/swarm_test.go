@@ -26,6 +26,7 @@ const testRuns = 30
 // Random schedules break nothing. The command sim swarm runs more of them.
 func TestSwarm(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	s := Swarm{Seed: testseed.Shift[Seed](1), Runs: testRuns, Limits: small, Workers: 2, Twice: 10, Done: func(o Outcome) {
 		if v := o.Result.Violation; v != nil {
 			t.Error(v)
@@ -155,6 +156,9 @@ func TestRegressions(t *testing.T) {
 			if s.Nodes > 5 { // a third of the files, and four fifths of the time
 				testsize.Large(t)
 			}
+			if s.Nodes > 2 {
+				testsize.Medium(t)
+			}
 			result, err := Run(s, Options{})
 			if err != nil {
 				t.Fatal(err)
@@ -168,6 +172,7 @@ func TestRegressions(t *testing.T) {
 
 func TestDrawIsAFunctionOfTheSeed(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	sunny := 0
 	for seed := range Seed(300) {
 		s := Draw(seed, Limits{})

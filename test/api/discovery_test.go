@@ -8,6 +8,7 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
@@ -15,6 +16,7 @@ import (
 // Half of the hosts lose power at once. The node lists these members as dead, but service
 // discovery shows them as suspects until it is clear that they do not come back.
 func TestDiscoveryKeepsWhoFailedTogether(t *testing.T) {
+	testsize.Medium(t)
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		var dark atomic.Bool

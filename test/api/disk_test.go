@@ -289,6 +289,7 @@ func writeForEver(t *testing.T, dir string) {
 
 func TestAKilledNodeLosesNothingThatWasSynced(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	if dir := os.Getenv(killedVariable); dir != "" {
 		writeForEver(t, dir)
 	}

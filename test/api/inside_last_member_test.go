@@ -17,6 +17,7 @@ import (
 
 func TestTheLastMemberNeedsNoBootstrapEvenWithoutKeys(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	path := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)

@@ -86,6 +86,7 @@ func TestARolledBackNodeIsHeardOnDatagrams(t *testing.T) {
 
 func TestAWrongRingNeverJoinsAndSaysWhy(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	key := seal.Key{1}
 	for _, c := range []struct {
 		name string

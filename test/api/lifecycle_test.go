@@ -174,6 +174,7 @@ func startQuiet(t *testing.T, network *mem.Network, place, epoch int) *Node {
 
 func TestStartAndCloseOverSocketsLeaveNothingBehind(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	ctx := limited(t)
 	seed := loopback(t, 0)
 	cycle := func(rounds int) {

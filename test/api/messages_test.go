@@ -286,6 +286,7 @@ func TestAnInsecureNodeBroadcasts(t *testing.T) {
 // suspected, and a node that joins meanwhile soon catches up.
 func TestAFloodIsRefusedAndSuspectsNobody(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for name, c := range map[string]struct{ accepted, size int }{
 		"datagrams": {5000, 512},
 		"streams":   {60, 256 << 10},

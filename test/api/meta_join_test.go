@@ -16,6 +16,7 @@ import (
 // packet with its record, has to be requested, or takes several frames.
 func TestAMemberIsNotSeenWithoutItsMetadata(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, tt := range []struct{ keys, size int }{{1, 1}, {1, 500}, {1, 20_000}, {40, 100}, {3, 50_000}} {
 		t.Run(fmt.Sprintf("%dx%d", tt.keys, tt.size), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
@@ -78,6 +79,7 @@ func TestBroadcastWaitsAndDoesNotFailWhileTheNetworkIsCongested(t *testing.T) {
 }
 
 func TestAnOverloadedNodeNamesTheLikelyCause(t *testing.T) {
+	testsize.Medium(t)
 	const link, cpu = "its link is full, or all other members are overloaded", "packets wait for its CPU"
 	for name, write := range map[string]func(*Node, byte) error{
 		"idle": nil,

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
@@ -98,6 +99,7 @@ func TestAStreamOfAStrangerEndsWithItsKey(t *testing.T) {
 // Frames are on their way in both directions while the key is replaced, with or without the steps
 // between. On a slow path, the time between use and removal is what lets the peers prove the key.
 func TestMembersThatStayLoseNoFrame(t *testing.T) {
+	testsize.Medium(t)
 	for name, tt := range map[string]struct {
 		latency, pause time.Duration
 		first          int

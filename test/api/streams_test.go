@@ -102,6 +102,7 @@ func TestStrangersWhoSayNothingAreWaitedFor(t *testing.T) {
 
 func TestAnIdleStreamMakesRoom(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		n, place := v.start(1), listenAt(t, v, 99)

@@ -14,6 +14,7 @@ import (
 // that leaves as well.
 func TestAllMayLeaveTogether(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, size := range []int{2, 3, 5, 9, 20} {
 		for _, apart := range []time.Duration{0, 300 * time.Microsecond, time.Millisecond, 5 * time.Millisecond} {
 			t.Run(fmt.Sprintf("%d,%v", size, apart), func(t *testing.T) {

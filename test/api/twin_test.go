@@ -15,6 +15,7 @@ import (
 // the address of the other. The writes of both reach all members, the other process included.
 func TestClonesAreToldApartAndLoseNothing(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		nodes := v.cluster(3)

@@ -122,6 +122,7 @@ func TestLeaveReportsALossAndStillSaysGoodbye(t *testing.T) {
 }
 
 func TestANodeThatIsCutOffReportsALoss(t *testing.T) {
+	testsize.Medium(t)
 	for _, cutFor := range []time.Duration{0, time.Minute} {
 		forEachLastWord(t, func(t *testing.T, s *stoppingJob) {
 			s.isCut.Store(true)
@@ -163,6 +164,7 @@ func TestLeaveWaitsForAPeerThatIsOnlySilent(t *testing.T) {
 }
 
 func TestANodePublishesMetadataWhileLeaveWaits(t *testing.T) {
+	testsize.Medium(t)
 	forEachLastWord(t, func(t *testing.T, s *stoppingJob) {
 		s.produce(300_000)
 		var leave sync.WaitGroup
@@ -315,6 +317,7 @@ func TestANewMemberIsNotOwedEarlierBroadcasts(t *testing.T) {
 }
 
 func TestLeaveWaitsAlsoIfMostMembersHaveJustLeft(t *testing.T) {
+	testsize.Medium(t)
 	forEachLastWord(t, func(t *testing.T, s *stoppingJob) {
 		others := []*Node{s.start(3, withLANTiming), s.start(4, withLANTiming)}
 		time.Sleep(time.Minute)
@@ -345,6 +348,7 @@ func TestAMissedGoodbyeInAStoppingClusterIsNoLoss(t *testing.T) {
 
 func TestAClusterThatStopsAtOnceReportsNoLoss(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, size := range []int{2, 3, 9, 20} {
 		for _, apart := range []time.Duration{0, time.Millisecond, 5 * time.Millisecond} {
 			synctest.Test(t, func(t *testing.T) {

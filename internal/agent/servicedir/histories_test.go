@@ -97,6 +97,7 @@ func (a *author) meant() []string {
 }
 
 func TestNoHistoryOfFilesLeavesAServiceUnchecked(t *testing.T) {
+	testsize.Medium(t)
 	for seed := range uint64(testsize.Pick(15, 90, 900)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			a := &author{Rand: rand.New(rand.NewPCG(seed, 0)), drafts: make(map[string]*draft), slips: make(map[string]bool), appFile: "a.hcl"}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 func withTTL(id, check string) Registration {
@@ -24,6 +26,7 @@ func mustRead(t *testing.T, texts [][]byte) map[string]*savedRecord {
 }
 
 func TestSavedServicesWithTheirChangesAreTheLastOnes(t *testing.T) {
+	testsize.Medium(t)
 	r, random := newRig(t, "a"), rand.New(rand.NewPCG(1, 2))
 	a := r.agents[0]
 	if a.ExportChanges() != nil {

@@ -176,6 +176,7 @@ func TestWithoutATerminalADemoWritesLines(t *testing.T) {
 
 func TestNodesFallBackOnAnOverloadedLinkAndRecover(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	ctx, c := served(t)
 	await := func(what string, holds func(load) bool) {
 		t.Helper()

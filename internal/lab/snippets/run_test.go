@@ -28,6 +28,7 @@ var (
 )
 
 func TestTheProgramOfTheREADMESpreadsAWriteAndLeaves(t *testing.T) {
+	testsize.Medium(t)
 	terminals := terminalsOf(t, "README.md", 2)
 	alice, bob := terminals[0], terminals[1]
 
@@ -42,6 +43,7 @@ func TestTheProgramOfTheREADMESpreadsAWriteAndLeaves(t *testing.T) {
 }
 
 func TestTheFirstEmbeddingProgramCountsItsStartsAndLeaves(t *testing.T) {
+	testsize.Medium(t)
 	terminals := terminalsOf(t, "docs/embedding.md", 3)
 	first, second, restarted := terminals[0], terminals[1], terminals[2]
 

@@ -23,6 +23,7 @@ var schedules = flag.Int("schedules", 40, "random schedules of two datacenters")
 // break and are renewed, and gateways restart. The checker knows only the history of the values.
 func TestNoAnswerIsOlderThanItSays(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for seed := range uint64(*schedules) {
 		if err := play(seed); err != nil {
 			t.Errorf("schedule %d: %v", seed, err)

@@ -37,6 +37,7 @@ var memory = regexp.MustCompile(`(in a node \(KiB\) ) *[\d.,]+ ± [\d.]+|("memor
 
 func TestOutputIsGolden(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	clitest.Golden(t, map[string]string{
 		"crash":           "cluster crash --nodes 8",
 		"crash-seeds":     "cluster --scenario crash --nodes 8 --seeds 3",
@@ -155,6 +156,7 @@ func TestFailedExpectationPrintsTheReportAndFails(t *testing.T) {
 type spread struct{ Min, P50, P99, Max *float64 }
 
 func TestJSONHoldsWhatScriptsNeed(t *testing.T) {
+	testsize.Medium(t)
 	out, err := run(t.Context(), strings.Fields("cluster broadcast --nodes 32 --seeds 5 --json --dead 6.25% --latency 2ms --for 30s")...)
 	if err != nil {
 		t.Fatal(err)
@@ -279,6 +281,7 @@ func TestAnEventThatNeverHappenedIsTheSlowest(t *testing.T) {
 }
 
 func TestSameOutputOnOneProcessorAndOnTwo(t *testing.T) {
+	testsize.Medium(t)
 	line := strings.Fields("cluster uniform-loss --nodes 12 --seeds 4 --json")
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	one, err := run(t.Context(), line...)

@@ -21,6 +21,7 @@ import (
 // axes and legend in the text of the SVG.
 func TestChartsAreDrawn(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	dir := t.TempDir()
 	cases := []struct {
 		name, line string

@@ -35,6 +35,7 @@ func runCommand(ctx context.Context, args ...string) (string, error) {
 
 func TestSwarmPrintsWhatItDid(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	dir := t.TempDir()
 	hashes := filepath.Join(dir, "hashes")
 	args := []string{"swarm", "--seed=7", "--runs=6", "--nodes=8", "--horizon=2m", "--twice=3", "--out", dir, "--hashes", hashes}
