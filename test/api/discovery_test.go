@@ -62,6 +62,31 @@ func TestDiscoveryKeepsWhoFailedTogether(t *testing.T) {
 	})
 }
 
+// A machine with two of six members loses power, and a new node starts two minutes later.
+func TestANewNodeHoldsWhomTheOthersHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newVirtual(t)
+		var dark atomic.Bool
+		v.network = mem.NewNetwork(mem.Options{Ignore: func(_, to netip.AddrPort) bool { return dark.Load() && (to == addrOf(5) || to == addrOf(6)) }})
+		nodes := v.cluster(6)
+		time.Sleep(10 * time.Second)
+		dark.Store(true)
+		closeNode(t, nodes[4])
+		closeNode(t, nodes[5])
+		time.Sleep(2 * time.Minute)
+		newcomer := v.start(7, func(c *Config) { c.Seeds = []string{addrOf(1).String()} })
+		if err := newcomer.WaitReady(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			if old, fresh := nodes[0].Discovery().Held(), newcomer.Discovery().Held(); old != 2 || fresh != 2 {
+				t.Errorf("an old node holds %d members and the new node %d, want 2", old, fresh)
+			}
+			time.Sleep(time.Minute)
+		}
+	})
+}
+
 // Two of six processes end, and their hosts refuse connections.
 func TestDiscoveryLeavesOutWhoCrashed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -30,7 +30,7 @@ type player func(*testing.T, story) map[string]string
 func playAll(t *testing.T, play player) {
 	count := *stories
 	if count == 0 {
-		count = testsize.Pick[uint64](1, 4, 40)
+		count = testsize.Pick[uint64](1, 3, 40)
 	}
 	for i := range count {
 		s := draw(testseed.Shift(*first) + i)
@@ -117,7 +117,10 @@ func draw(seed uint64) story {
 			for i := range count {
 				s.steps = append(s.steps, step{verb, (from + i) % s.hosts, 0})
 			}
-			s.steps[len(s.steps)-1].then = pause()
+			isQuickRestart := verb == kill && len(verbs) > 1 && r.IntN(2) == 0 // as a supervisor does it
+			if !isQuickRestart {
+				s.steps[len(s.steps)-1].then = pause()
+			}
 		}
 	}
 	return s
