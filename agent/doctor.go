@@ -41,7 +41,7 @@ func (a *Agent) startDoctor(node *hearsay.Config) {
 		Node: a.node, Disk: doctor.NewDisk(a.cfg.DataDir), Try: a.trials(node),
 		Seeds:    func(ctx context.Context) []doctor.Seed { return resolveSeeds(ctx, resolver, *a.seeds.Load(), false) },
 		Problems: func() []api.AgentProblem { return a.listProblems(true) },
-		Ended:    a.endedProblems, Recheck: a.recheck, Etcd: a.examineEtcd,
+		Ended:    a.endedProblems, Recheck: a.recheck, Etcd: a.examineEtcd, OldEtcd: a.oldEtcdVersions,
 	}
 	if a.keys != nil {
 		a.doctor.Keys = a.keys.Status

@@ -121,11 +121,21 @@ func (a *Agent) startLocks() error {
 	a.locks = locks.New(locks.Config{
 		URLs: a.cfg.Etcd, Root: a.cfg.EtcdRoot, Prefixes: locks.NewPrefixes(a.cfg.EtcdPrefixes),
 		TLS: a.certs.etcd.Client, User: a.cfg.EtcdUser, Password: password, Node: a.node.Self().Name,
-		IsHealthy: a.checkAllowsSession,
+		Host: a.host(), IsHealthy: a.checkAllowsSession,
 	})
 	a.running.Go(func() { a.locks.Run(a.ctx) })
 	a.running.Go(a.publishEtcd)
 	return nil
+}
+
+// host returns what tells a restart of the agent from a reboot or a replacement of its host.
+func (a *Agent) host() locks.Host {
+	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // only Linux has it
+	host := locks.Host{Boot: strings.TrimSpace(string(boot))}
+	if a.cfg.DataDir != "" {
+		host.NodeID = a.node.Self().ID.String()
+	}
+	return host
 }
 
 // checkAllowsSession reports whether a check exists and has not failed. After a restart of the agent, a healthy check
@@ -160,7 +170,7 @@ func (a *Agent) seeEtcd() (seen problem.Etcd) {
 		return seen
 	}
 	status := a.locks.Status()
-	seen.Failure = status.Failure
+	seen.Failure, seen.Foreign = status.Failure, status.Foreign
 	own, _ := json.Marshal(status.Identity) // it has only strings
 	for id, value := range a.node.MetaByMember(services.EtcdKey) {
 		var other locks.Identity
@@ -203,4 +213,12 @@ func (a *Agent) examineEtcd(ctx context.Context) map[api.ProblemCode]string {
 	seen := a.seeEtcd()
 	faults[api.ProblemEtcdFailing], faults[api.ProblemEtcdSettingsDiffer] = seen.Failure, seen.Disagreement()
 	return faults
+}
+
+// oldEtcdVersions returns the versions of etcd that the doctor should name.
+func (a *Agent) oldEtcdVersions(ctx context.Context) []string {
+	if a.locks == nil {
+		return nil
+	}
+	return a.locks.OldVersions(ctx)
 }

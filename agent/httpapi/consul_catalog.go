@@ -261,10 +261,15 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request, body 
 			return badRequest("node " + quote(n.Name) + " is in " + quote(n.Datacenter) + ", not in " + quote(dc))
 		}
 		isDeferred := h.deferDeletion(w, r, deferred.Deletion{Node: body.Node, Service: body.ServiceID, Check: body.CheckID, Datacenter: dc})
+		hadSessions := false
+		if body.ServiceID == "" && body.CheckID == "" {
+			hadSessions = h.endSessionsOf(w, r, body.Node)
+		}
 		switch {
 		case hasExternal(h.node, &body.NodeDeregistration):
 		case isDeferred:
 			return nil
+		case hadSessions:
 		case h.staleness().Age > 0:
 			addProblem(w, "this agent is stale and does not have that: it is removed if others have it, but what belongs to it may stay")
 		default: // Consul answers true all the same

@@ -3,10 +3,12 @@ package httpapi
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
@@ -49,6 +51,32 @@ func (h *consulSessions) renew(w http.ResponseWriter, r *http.Request) error {
 
 func (h *consulSessions) destroy(w http.ResponseWriter, r *http.Request) error {
 	return replyBool(w, true, h.etcd.Destroy(r.Context(), r.PathValue("id"), sessionPermit(r)))
+}
+
+// endSessionsMax is how long a deregistration waits for etcd. It allows for one silent member.
+const endSessionsMax = 4 * time.Second
+
+// endSessionsOf destroys the sessions of a deregistered node, unless that node is a live member. It reports whether
+// there were any. A failure is only a warning, so that the catalog does not depend on etcd.
+func (b *backend) endSessionsOf(w http.ResponseWriter, r *http.Request, node string) bool {
+	if b.etcd == nil {
+		return false
+	}
+	if m, found := b.node.Lookup(node); found && m.Live() && !m.Abandoned {
+		return false
+	}
+	const remain = "the node may still have sessions; repeat the request to end them: "
+	if someFacts.lacks(b.unloaded()) != nil {
+		addProblem(w, remain+"this agent does not know yet which members are alive")
+		return false
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), endSessionsMax)
+	defer cancel()
+	count, err := b.etcd.DestroyAllOf(ctx, node)
+	if err != nil {
+		addProblem(w, remain+err.Error())
+	}
+	return count > 0
 }
 
 // list returns all sessions, or those with the {id} or the {node} of the path.

@@ -205,7 +205,7 @@ groups:
           }
           or (hearsay:problem{code="join-failing"} unless on (job, instance) hearsay:problem{code=~"key-missing|key-unconfirmed"})
           or (hearsay:problem{code=~"overloaded|slow|degraded|address-unreachable|facts-differ|initial-sync-stalled"} unless on (job, instance) hearsay:explained)
-          or group by (job, cluster_id, dc, code, severity) (hearsay:problem{code=~"old-release|store-nearly-full|datacenter-mismatch|record-unreadable|query-conflict|etcd-hides-keys"})
+          or group by (job, cluster_id, dc, code, severity) (hearsay:problem{code=~"old-release|store-nearly-full|datacenter-mismatch|record-unreadable|query-conflict|etcd-hides-keys|etcd-url-unusable"})
           or count by (job, cluster_id, dc, code, severity) (hearsay:problem{code="key-file-outdated"}) > 1
           or (hearsay:problem{code="key-file-outdated"} and on (cluster_id, dc) count by (cluster_id, dc) (hearsay:problem{code="key-file-outdated"}) == 1)
           or group by (job, cluster_id, dc, code, severity, member) (hearsay:problem{code="name-conflict"})

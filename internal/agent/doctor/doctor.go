@@ -59,6 +59,8 @@ type Doctor struct {
 	Recheck func() error
 	// Etcd tries this agent's etcd, and returns the cause of each fault. An empty cause is no fault. It may be nil.
 	Etcd func(context.Context) map[api.ProblemCode]string
+	// OldEtcd returns the versions of this agent's etcd that can end sessions wrongly. It may be nil.
+	OldEtcd func(context.Context) []string
 }
 
 // Diagnose makes the trials, and returns their findings with the problems that agents report. It
@@ -90,7 +92,7 @@ func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 	reported := problemFindings(withoutRepeats(d.Problems(), findings))
 	findings = slices.Concat(findings, versionFindings(d.versions(members)), silentFindings(silent, links), reported)
 
-	notes := seedNotes
+	notes := slices.Concat(seedNotes, etcdNotes(reports))
 	if len(sample) < len(members) {
 		notes = append(notes, fmt.Sprintf("Paths, clocks and disks were tried among a sample of %d of the %d members. Each run draws another one.", len(sample), len(members)))
 	}

@@ -38,6 +38,8 @@ type report struct {
 	Start string `json:"start,omitempty"`
 	// Etcd has the cause of each fault of the agent's etcd.
 	Etcd map[api.ProblemCode]string `json:"etcd,omitempty"`
+	// OldEtcd has the versions of the agent's etcd that should be upgraded.
+	OldEtcd []string `json:"old_etcd,omitempty"`
 
 	clocks map[string]time.Duration // how far clocks are ahead of this agent's, by name; not sent
 }
@@ -131,6 +133,9 @@ func (d *Doctor) examine(ctx context.Context, sample []hearsay.Member) *report {
 				}
 			}
 		})
+	}
+	if d.OldEtcd != nil {
+		all.Go(func() { r.OldEtcd = d.OldEtcd(ctx) })
 	}
 	if d.Disk != nil {
 		r.Disk = d.Disk.Try(ctx)

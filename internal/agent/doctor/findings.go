@@ -95,6 +95,21 @@ func etcdFindings(sample []hearsay.Member, reports []*report) []api.Finding {
 	return findings
 }
 
+// etcdNotes names old versions of etcd. They are no finding, because locks work with them until a disk hangs.
+func etcdNotes(reports []*report) []string {
+	var versions []string
+	for _, r := range reports {
+		if r != nil {
+			versions = append(versions, r.OldEtcd...)
+		}
+	}
+	if len(versions) == 0 {
+		return nil
+	}
+	return []string{"Etcd " + list(slices.Compact(sorted(versions))) + " can end sessions that are in use when the disk of its leader hangs. " +
+		"That is fixed in versions 3.4.31, 3.5.13 and later."}
+}
+
 func diskFindings(sample []hearsay.Member, reports []*report) (findings []api.Finding) {
 	for i, r := range reports {
 		if r != nil {
@@ -187,7 +202,7 @@ func versionFindings(names map[string][]string) []api.Finding {
 func withoutRepeats(problems []api.AgentProblem, findings []api.Finding) []api.AgentProblem {
 	return slices.DeleteFunc(slices.Clone(problems), func(p api.AgentProblem) bool {
 		isSame := func(f api.Finding) bool { return f.Code == p.Code && slices.Contains(f.Members, p.Node) }
-		isTried := slices.Contains([]api.ProblemCode{api.FindingCannotStart, api.ProblemEtcdFailing, api.ProblemEtcdSettingsDiffer}, p.Code)
+		isTried := slices.Contains([]api.ProblemCode{api.FindingCannotStart, api.ProblemEtcdFailing, api.ProblemEtcdSettingsDiffer, api.FindingEtcdURLUnusable}, p.Code)
 		return isTried && slices.ContainsFunc(findings, isSame)
 	})
 }

@@ -37,9 +37,13 @@ const (
 type request struct {
 	path    string
 	body    object
-	pages   int  // how many ranges the response must have
+	pages   int  // how many ranges the response must have if its conditions hold
 	commits bool // etcd must not get it twice: the second attempt would report as refused what the first has written
+	// afterRead makes the member serve a linearizable read first, so that it knows of any new leader.
+	afterRead bool
 }
+
+var errIncomplete = errors.New("the response is incomplete")
 
 // client sends all requests to one member of etcd until that member fails. It is safe for concurrent use.
 type client struct {
@@ -49,6 +53,8 @@ type client struct {
 	longReads      chan struct{}   // has an element for each long read
 	open           context.Context // ends with [Store.Run]
 	close          context.CancelFunc
+	id             atomic.Pointer[string] // the content of idRow; nil before the first read
+	foreign        sync.Map               // has the index of each member that was last seen with another store
 
 	mu     sync.Mutex
 	member *member
@@ -60,11 +66,13 @@ type member struct {
 	index int
 	inUse context.Context // ends when the client moves on
 	leave context.CancelFunc
+
+	confirmed atomic.Pointer[time.Time] // when it last showed the ID of the store
 }
 
 func newMember(index int) *member {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &member{index, ctx, cancel}
+	return &member{index: index, inUse: ctx, leave: cancel}
 }
 
 // health is what the past requests have shown.
@@ -135,20 +143,35 @@ func (c *client) call(ctx context.Context, req request) (*response, error) {
 	}
 }
 
-// attempt sends a request to the current member, and records the result.
-func (c *client) attempt(parent context.Context, req request, timeout time.Duration) (*response, error) {
-	begun := time.Now()
-	ctx, cancel := context.WithTimeout(parent, timeout)
-	defer cancel()
-	m, _ := c.state()
-	r, err := c.authenticated(ctx, m, req)
-	if err != nil {
-		err = c.explain(m, err)
+// attempt sends a request to the current member, and records the result. The request continues if the caller gives up.
+// Otherwise an agent with only impatient clients would never learn that its member is silent.
+func (c *client) attempt(caller context.Context, req request, timeout time.Duration) (*response, error) {
+	if err := caller.Err(); err != nil {
+		return nil, err
 	}
-	if parent.Err() == nil {
+	var r *response
+	done := make(chan error, 1)
+	go func() {
+		begun := time.Now()
+		ctx, cancel := context.WithTimeout(c.open, timeout)
+		defer cancel()
+		m, _ := c.state()
+		var err error
+		if r, err = c.inStore(ctx, m, req); err != nil {
+			err = c.explain(m, err)
+		}
 		c.record(m, begun, r, err)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return r, err
+	case <-caller.Done():
 	}
-	return r, err
+	if req.commits {
+		return nil, fmt.Errorf("%w; %w", caller.Err(), ErrUnknown)
+	}
+	return nil, caller.Err()
 }
 
 // explain adds the settings that an operator should check to an error of a member.
@@ -187,6 +210,9 @@ func (c *client) record(m *member, begun time.Time, r *response, err error) {
 		}
 	default:
 		h.failed++
+		if errors.Is(err, errOtherStore) {
+			c.foreign.Store(m.index, true)
+		}
 		if h.failure == nil {
 			h.failingSince = begun
 			if h.responded.After(begun) {
@@ -238,10 +264,14 @@ func (c *client) roundTrip(ctx context.Context, m *member, token string, req req
 	if err != nil && resp.StatusCode == http.StatusNotFound && !isRefusal(err) {
 		return nil, fmt.Errorf("%w; this is not etcd's port for clients, or its JSON gateway is off", err)
 	}
-	if err == nil && len(r.Responses) < req.pages {
-		return nil, errors.New("the response is incomplete")
+	if err != nil {
+		return nil, err
 	}
-	return r, err
+	hasFailedCondition := req.body["compare"] != nil && !r.Succeeded
+	if !hasFailedCondition && len(r.Responses) < req.pages {
+		return nil, errIncomplete
+	}
+	return r, nil
 }
 
 // post uses a transport directly, so that no redirect can repeat a commit or take the token elsewhere.

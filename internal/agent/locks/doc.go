@@ -6,7 +6,9 @@
 //   - A key is in one store, chosen by its prefix. A list may merge both stores, but no transaction or deletion spans them.
 //   - Every result comes from a linearizable read, or from a commit whose conditions cover all that the result depends on.
 //   - A commit that etcd may have applied is never sent again. Its outcome is reported as [ErrUnknown].
-//   - A session ends only when its lease expires, a client destroys it, or one of its checks fails.
+//   - A session ends only when etcd ends its lease, one of its checks fails, or a request destroys it or deregisters its node.
+//   - The lock delay follows the end of a session, even if etcd has revoked the session's leases too early.
+//   - An agent uses only the store that its first read has found.
 //
 // These files do no I/O:
 //
@@ -22,7 +24,9 @@
 //	store.go      the configuration, and the status for operators
 //	examine.go    the trial of each URL for hearsay doctor
 //	read.go       reads and blocking queries
-//	write.go      transactions, and the release of expired locks
+//	share.go      reads that concurrent queries share
+//	write.go      transactions
+//	expiry.go     the release of expired locks, and their lock delay
 //	sessions.go   the creation, renewal and destruction of sessions
 //	keeper.go     the sessions that depend on this agent
 //
@@ -30,6 +34,7 @@
 //
 //	gateway.go    requests and responses
 //	client.go     timeouts, retries and the choice of a member
+//	identity.go   the refusal of members with another store
 //	login.go      authentication with a password
 //	watch.go      shared watches
 package locks

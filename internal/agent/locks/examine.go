@@ -3,8 +3,13 @@ package locks
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
 	"sync"
 )
 
@@ -46,10 +51,22 @@ func (s *Store) tryMember(ctx context.Context, m *member) error {
 			return s.etcd.logIn(ctx, m, password)
 		})
 	}
-	if own := s.id.Load(); err == nil && own != nil && *own != id {
-		return errors.New("this member belongs to another etcd")
+	if err != nil {
+		return err
 	}
-	return err
+	if own := s.etcd.storeID(); own != "" && own != id {
+		return errOtherStore
+	}
+	return nil
+}
+
+// retryForeign notices when a member that had another store has been repaired. Requests would not, while their member works.
+func (s *Store) retryForeign(ctx context.Context) {
+	for index := range s.etcd.foreign.Range {
+		if s.tryMember(ctx, &member{index: index.(int)}) == nil {
+			s.etcd.foreign.Delete(index)
+		}
+	}
 }
 
 // readID makes one attempt to read idRow from a member.
@@ -60,12 +77,53 @@ func (c *client) readID(ctx context.Context, m *member, logIn func(context.Conte
 	if err != nil {
 		return "", err
 	}
-	body := object{"success": []object{c.pageRequest(only(idRow), 1, 0)}}
-	r, err := c.exchange(ctx, m, token, request{path: txnPath, body: body, pages: 1})
+	r, err := c.exchange(ctx, m, token, c.idRequest())
 	if err != nil {
 		return "", err
 	}
-	rows := make(map[string]row)
-	c.addRows(rows, r.Responses[0].Page)
-	return string(rows[idRow].value), nil
+	return c.idIn(r.Responses[0].Page), nil
+}
+
+// OldVersions returns the versions of etcd's members that revoke renewed leases when the disk of their leader has hung.
+// It leaves out members that do not respond.
+func (s *Store) OldVersions(ctx context.Context) []string {
+	versions := make([]string, len(s.cfg.URLs))
+	var all sync.WaitGroup
+	for i, url := range s.cfg.URLs {
+		all.Go(func() { versions[i] = s.etcd.version(ctx, url) })
+	}
+	all.Wait()
+	slices.Sort(versions)
+	return slices.DeleteFunc(slices.Compact(versions), func(v string) bool { return !isOld(v) })
+}
+
+// isOld reports whether a version lacks the fix for etcd's issue 15247.
+func isOld(version string) bool {
+	var major, minor, patch int
+	if _, err := fmt.Sscanf(version, "%d.%d.%d", &major, &minor, &patch); err != nil {
+		return false
+	}
+	fixed := []int{3, 4, 31}
+	if minor >= 5 {
+		fixed = []int{3, 5, 13}
+	}
+	return slices.Compare([]int{major, minor, patch}, fixed) < 0
+}
+
+// version returns the version of a member, or "" if it is unknown.
+func (c *client) version(ctx context.Context, url string) string {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(url, "/")+"/version", nil)
+	if err != nil {
+		return ""
+	}
+	resp, err := c.calls.RoundTrip(r)
+	if err != nil {
+		return ""
+	}
+	defer resp.Body.Close()
+	var body struct{ EtcdServer string }
+	_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<10)).Decode(&body) // the version stays unknown
+	return fmt.Sprintf("%.20s", body.EtcdServer)
 }

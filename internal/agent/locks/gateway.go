@@ -42,6 +42,7 @@ type response struct {
 		Page page `json:"response_range"`
 	}
 	ID     int64 `json:",string"`
+	TTL    int64 `json:",string"`
 	Token  string
 	Result *struct { // of a stream
 		TTL      int64 `json:",string"`
@@ -53,6 +54,7 @@ type page struct {
 	Kvs []struct {
 		Key, Value []byte
 		Modified   uint64 `json:"mod_revision,string"`
+		Lease      int64  `json:",string"`
 	}
 	More  bool
 	Count int64 `json:",string"`
@@ -63,6 +65,7 @@ var (
 	errToken     = errors.New("etcd needs a login with etcd-user and etcd-password-file")
 	errRefused   = errors.New("etcd refuses this agent's requests") // until an operator acts
 	errDenied    = fmt.Errorf("%w for its rows", errRefused)
+	errFull      = fmt.Errorf("%w", errRefused)
 	errPassword  = fmt.Errorf("%w to log in", errRefused)
 	errRevision  = errors.New("etcd does not have the revision")
 	errAuthIsOff = errors.New("etcd needs no login")
@@ -81,7 +84,7 @@ var refusals = []struct {
 	{"authentication is not enabled", errAuthIsOff},
 	{"authentication failed", errPassword},
 	{"permission denied", errDenied},
-	{"database space exceeded", errRefused},
+	{"database space exceeded", errFull},
 	{"CommonName", errRefused},
 	{"too many operations", ErrTooLarge},
 	{"request is too large", ErrTooLarge},
@@ -200,7 +203,7 @@ func (c *client) awaitTurn(ctx context.Context) error {
 func (c *client) addRows(rows map[string]row, p page) (last string, size int) {
 	for _, kv := range p.Kvs {
 		last = strings.TrimPrefix(string(kv.Key), c.Root)
-		rows[last] = row{value: kv.Value, modified: kv.Modified}
+		rows[last] = row{value: kv.Value, lease: kv.Lease, modified: kv.Modified}
 		size += len(kv.Key) + len(kv.Value)
 	}
 	return last, size
@@ -297,6 +300,18 @@ func (c *client) grant(ctx context.Context, life time.Duration) (int64, error) {
 func (c *client) renew(ctx context.Context, lease int64) (alive bool, err error) {
 	r, err := c.call(ctx, request{path: "lease/keepalive", body: object{"ID": strconv.FormatInt(lease, 10)}})
 	return err == nil && r.Result != nil && r.Result.TTL > 0, err
+}
+
+// timeToLive returns an upper bound for the remaining time of a lease. It is 0 if the lease has ended. A former leader
+// that has missed the last renewals would report too little, so the member has to know the current leader.
+func (c *client) timeToLive(ctx context.Context, lease int64) (time.Duration, error) {
+	r, err := c.call(ctx, request{path: "lease/timetolive", body: object{"ID": strconv.FormatInt(lease, 10)}, afterRead: true})
+	if err != nil {
+		return 0, err
+	}
+	// etcd rounds down. It reports a negative TTL for an ended lease, and a huge TTL just after an election.
+	seconds := min(max(r.TTL+1, 0), int64(endlessLife/time.Second))
+	return time.Duration(seconds) * time.Second, nil
 }
 
 // revoke ends an unused lease early. If that fails, the lease expires by itself.

@@ -2,6 +2,7 @@ package locks
 
 import (
 	"context"
+	"encoding/json"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,9 +25,35 @@ type ownSession struct {
 	visited   time.Time
 }
 
-func (s *Store) adopt(se *leasedSession, visited time.Time) {
-	if se.Node == s.cfg.Node && se.needsAgent() {
-		s.own.LoadOrStore(se.ID, &ownSession{leasedSession: se, visited: visited})
+// Host identifies a host from its boot to its shutdown. An empty field is unknown.
+type Host struct {
+	Boot   string `json:",omitempty"` // changes with each boot
+	NodeID string `json:",omitempty"` // only if it outlasts a restart of the agent
+}
+
+// differsFrom reports whether two hosts are known to differ. In doubt a session stays, because its holder may still work.
+func (h Host) differsFrom(other Host) bool {
+	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
+	return differ(h.Boot, other.Boot) || differ(h.NodeID, other.NodeID)
+}
+
+// isKeptBy reports whether the agent of a node on a host has to renew the session or to watch its checks. A session
+// of another host is left to expire rather than destroyed, because that host may still run under the same name.
+func (r *sessionRow) isKeptBy(node string, host Host) bool {
+	switch {
+	case r.Node != node || !r.needsAgent():
+		return false
+	case r.ttl() != 0: // its client renews it
+		return true
+	case r.Host == nil: // it has a short lease even if it is endless
+		return true
+	}
+	return !r.isEndless() && !r.Host.differsFrom(host)
+}
+
+func (s *Store) adopt(r *sessionRow, visited time.Time) {
+	if r.isKeptBy(s.cfg.Node, s.cfg.Host) {
+		s.own.LoadOrStore(r.ID, &ownSession{leasedSession: &r.leasedSession, visited: visited})
 	}
 }
 
@@ -40,7 +67,7 @@ func (s *Store) failedCheck(se *Session) (id string, found bool) {
 	return "", false
 }
 
-// keepOwn renews this node's sessions without a TTL, and destroys the sessions whose checks fail, until ctx ends.
+// keepOwn renews this host's sessions without a TTL, and destroys the sessions whose checks fail, until ctx ends.
 func (s *Store) keepOwn(ctx context.Context) {
 	var visits sync.WaitGroup
 	defer visits.Wait()
@@ -72,8 +99,11 @@ func (s *Store) keepOwn(ctx context.Context) {
 func (s *Store) adoptEarlier(ctx context.Context) {
 	for ctx.Err() == nil {
 		if n, err := s.read(ctx, below(sessionRows)); err == nil {
-			for _, se := range n.sessions {
-				s.adopt(se, time.Time{})
+			for id := range n.sessions {
+				var r sessionRow
+				if json.Unmarshal(n.rows[sessionRows+id].value, &r) == nil {
+					s.adopt(&r, time.Time{})
+				}
 			}
 			return
 		}
@@ -82,15 +112,15 @@ func (s *Store) adoptEarlier(ctx context.Context) {
 }
 
 func (s *Store) visit(ctx context.Context, se *ownSession) error {
-	current, err := s.find(ctx, se.ID)
+	n, err := s.find(ctx, se.ID)
 	switch {
 	case err != nil:
-	case current == nil:
+	case n.sessions[se.ID] == nil:
 		s.own.Delete(se.ID)
 	case se.hasFailed.Load():
-		err = s.Destroy(ctx, se.ID, func(string) error { return nil })
+		err = s.Destroy(ctx, se.ID, permitAll)
 	case se.ttl() == 0:
-		_, err = s.renewLeases(ctx, current)
+		_, err = s.renewLeases(ctx, n.sessions[se.ID], n)
 	}
 	return err
 }

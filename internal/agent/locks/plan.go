@@ -86,9 +86,18 @@ func (p *plan) hold(key string, s *leasedSession) {
 	p.put(at+heldSuffix, []byte(s.Behavior), 0)
 	p.put(at+aliveSuffix, nil, s.Lease)
 	p.put(lockRow(s.ID, key), nil, s.Lease)
-	if s.DelayLease != 0 {
-		p.put(at+delaySuffix, nil, s.DelayLease)
+	p.delay(key, s.DelayLease)
+}
+
+// delay puts the delay row of a key on a lease. It does nothing if the lease is 0.
+func (p *plan) delay(key string, lease int64) {
+	if lease != 0 {
+		p.put(keyRows+key+delaySuffix, nil, lease)
 	}
+}
+
+func (p *plan) putStopwatch(s *leasedSession, lease int64) {
+	p.put(stopwatchRows+s.ID, encode(stopwatch{s.delay(), s.DelayLease}), lease)
 }
 
 // require adds the conditions under which an operation has the same result in etcd as on the snapshot.
@@ -139,15 +148,15 @@ func (p *plan) joinDeletes(prefix string, existing map[string]row) {
 
 // free adds the writes that release or delete a key whose session has ended. The key's delay row stays.
 func (n *snapshot) free(p *plan, key string) {
-	at, pair := keyRows+key, n.pairs[key]
+	at := keyRows + key
+	pair, stays := n.freed(key)
 	p.revisions[at+valueSuffix] = pair.ModifyIndex
 	p.delete(at+heldSuffix, at+aliveSuffix)
-	if string(n.rows[at+heldSuffix].value) == behaviorDelete {
+	if !stays {
 		p.delete(at + valueSuffix)
 		p.put(deletedRow, nil, 0)
 		return
 	}
-	pair.Session = ""
 	p.put(at+valueSuffix, encodePair(pair), 0)
 }
 

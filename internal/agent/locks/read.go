@@ -19,6 +19,8 @@ const (
 	readsMax = 3
 	// heldBytesMax bounds the values that a blocking query keeps while it waits.
 	heldBytesMax = 64 << 10
+	// plainReadsMax is how many reads of a span run at once before even queries that do not block wait for a shared read.
+	plainReadsMax = 16
 )
 
 // Blocking makes a read wait until its index is larger than Index. The zero value does not wait.
@@ -45,9 +47,12 @@ func (s *Store) Keys(ctx context.Context, q Query, b Blocking) (pairs []Pair, in
 	where := spanOf(q.Key, q.Tree)
 	where.namesOnly = q.KeysOnly
 	n, index, err := s.block(ctx, where, b, func() (*snapshot, uint64, error) {
-		n, err := s.load(ctx, where)
+		n, err := s.loadShared(ctx, where, b)
 		if err != nil {
 			return nil, 0, err
+		}
+		if n.hidesExpired { // no row has the index of that change, and a waiting holder must still learn of it
+			return n, n.revision, nil
 		}
 		index := n.rows[formatRow].modified
 		for _, p := range n.pairs {
@@ -83,14 +88,16 @@ func (s *Store) block(ctx context.Context, where span, b Blocking, read func() (
 		if n.isLong() { // a waiting query holds no long list
 			n = &snapshot{revision: n.revision}
 		}
-		pause := recheck
+		pause := w.untilRecheck(recheck)
 		if b.Index > n.revision {
 			pause, isOver = aheadMax, true
 		} else if !b.Consistent && w.isOpen.Load() {
-			pause = slowRecheck
+			pause = w.untilRecheck(slowRecheck)
 		}
+		hasEvent := false
 		select {
 		case <-event:
+			hasEvent = true
 		case <-time.After(pause):
 		case <-b.Until:
 			isOver = true
@@ -99,14 +106,45 @@ func (s *Store) block(ctx context.Context, where span, b Blocking, read func() (
 		}
 		event = *w.next.Load()
 		isCurrent := false
-		if n.rows == nil && !isOver { // a long list is transferred again only for the response
-			isCurrent, n.revision, err = s.etcd.unchanged(ctx, where, n.revision)
+		if n.rows == nil && !isOver && !hasEvent { // a long list is transferred again only if it may have changed
+			isCurrent, n.revision, err = s.unchanged(ctx, where, n.revision)
 		}
 		if err == nil && !isCurrent {
 			n, index, err = read()
 		}
 	}
 	return n, index, err
+}
+
+// loadShared is loadToRead for a query. The caller must not change the snapshot. A change wakes all blocking queries of
+// a span at once, so they share their reads from the second query on.
+func (s *Store) loadShared(ctx context.Context, where span, b Blocking) (*snapshot, error) {
+	limit := plainReadsMax
+	if b.Index != 0 {
+		limit = 1
+	}
+	return s.loads.do(ctx, s.etcd.open, where, limit, func(ctx context.Context) (*snapshot, error) { return s.loadToRead(ctx, where) })
+}
+
+// spanSince asks whether a span has changed since a revision.
+type spanSince struct {
+	span
+	revision uint64
+}
+
+// comparison is the result for a spanSince.
+type comparison struct {
+	isSame   bool
+	revision uint64 // the current revision
+}
+
+// unchanged is [client.unchanged] with shared reads.
+func (s *Store) unchanged(ctx context.Context, where span, since uint64) (bool, uint64, error) {
+	c, err := s.comparisons.do(ctx, s.etcd.open, spanSince{where, since}, 1, func(ctx context.Context) (comparison, error) {
+		isSame, revision, err := s.etcd.unchanged(ctx, where, since)
+		return comparison{isSame, revision}, err
+	})
+	return c.isSame, c.revision, err
 }
 
 // isLong reports whether a blocking query should drop the snapshot while it waits.
@@ -137,6 +175,24 @@ func (s *Store) load(ctx context.Context, spans ...span) (*snapshot, error) {
 	}
 }
 
+// loadToRead is load for a caller that writes nothing. If etcd is too full to free the expired locks, the
+// snapshot only shows them as free.
+func (s *Store) loadToRead(ctx context.Context, spans ...span) (*snapshot, error) {
+	n, err := s.load(ctx, spans...)
+	if !errors.Is(err, errFull) {
+		return n, err
+	}
+	spans = slices.Clone(spans)
+	for i := range spans {
+		spans[i].namesOnly = false // the value of a held row says whether its key is deleted
+	}
+	if n, err = s.read(ctx, spans...); err != nil {
+		return nil, err
+	}
+	n.hideExpired()
+	return n, nil
+}
+
 // read returns the rows of some spans as they are. It initializes an empty root, and refuses an unknown format.
 func (s *Store) read(ctx context.Context, spans ...span) (*snapshot, error) {
 	spans = append(slices.Clip(spans), below(metaRows))
@@ -156,8 +212,12 @@ func (s *Store) read(ctx context.Context, spans ...span) (*snapshot, error) {
 			s.etcd.setRefusal(err)
 			return nil, err
 		default:
-			s.id.Store(new(string(rows[idRow].value)))
-			return decodeRows(rows, revision)
+			id := string(rows[idRow].value)
+			s.etcd.id.CompareAndSwap(nil, &id)
+			if own := s.etcd.storeID(); own == id || own == "" {
+				return decodeRows(rows, revision)
+			}
+			// A concurrent first read has found another store. The next attempt has that ID as its condition.
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
 )
 
 // format is the version of the rows. Agents of different releases share them, so a change that an older agent would
@@ -24,6 +25,8 @@ const (
 	sessionRows = "s/" // followed by the ID; on the session's lease
 	lockRows    = "l/" // followed by ID/KEY for each lock of a session; on the session's lease
 	keyRows     = "k/" // followed by the key and one of the suffixes below
+
+	stopwatchRows = "t/" // followed by the ID of a session with a DelayLease; on the lease that expiry.go describes
 
 	valueSuffix = "\x00v" // a valueHeader, a line break and the value
 	heldSuffix  = "\x00h" // the holder's Behavior
@@ -72,10 +75,22 @@ type valueHeader struct {
 	CreateIndex uint64 `json:",omitempty"`
 }
 
-// leasedSession is the content of a session's row. It never changes.
+// leasedSession is a session with its leases.
 type leasedSession struct {
 	Session
 	Lease, DelayLease int64 `json:",string"` // DelayLease is 0 without a lock delay
+}
+
+// sessionRow is the content of a session's row. It never changes.
+type sessionRow struct {
+	leasedSession
+	Host *Host // nil if release 0.8 has created the session
+}
+
+// stopwatch is the content of a stopwatch row. It has what is needed of a session after the session's own row is gone.
+type stopwatch struct {
+	Delay      time.Duration
+	DelayLease int64 `json:",string"`
 }
 
 func encodePair(p Pair) []byte {
@@ -111,10 +126,12 @@ type snapshot struct {
 	state
 	rows     map[string]row
 	revision uint64 // 0 for a guess
+
+	hidesExpired bool // the pairs differ from the rows, so no commit may be planned on them
 }
 
 func decodeRows(rows map[string]row, revision uint64) (*snapshot, error) {
-	n := &snapshot{state{map[string]Pair{}, map[string]bool{}, map[string]*leasedSession{}}, rows, revision}
+	n := &snapshot{state: state{map[string]Pair{}, map[string]bool{}, map[string]*leasedSession{}}, rows: rows, revision: revision}
 	for name, r := range rows {
 		if err := n.decodeRow(name, r); err != nil {
 			return nil, fmt.Errorf("row %q in etcd is damaged: %w", name, err)
@@ -142,6 +159,25 @@ func (n *snapshot) decodeRow(name string, r row) (err error) {
 }
 
 func (n *snapshot) has(key, suffix string) bool { return n.rows[keyRows+key+suffix].modified != 0 }
+
+// hideExpired changes the pairs as if the keys of expired holders had been freed. It leaves the rows as they are.
+func (n *snapshot) hideExpired() {
+	for _, key := range n.expired() {
+		if pair, stays := n.freed(key); stays {
+			n.pairs[key] = pair
+		} else {
+			delete(n.pairs, key)
+		}
+		n.hidesExpired = true
+	}
+}
+
+// freed returns a pair as it is after the end of its holder's session, or false if the key is deleted then.
+func (n *snapshot) freed(key string) (_ Pair, stays bool) {
+	pair := n.pairs[key]
+	pair.Session = ""
+	return pair, string(n.rows[keyRows+key+heldSuffix].value) != behaviorDelete
+}
 
 // expired returns the keys whose holder's lease has expired.
 func (n *snapshot) expired() (keys []string) {

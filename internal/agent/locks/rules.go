@@ -66,6 +66,10 @@ type Op struct {
 
 func (o *Op) isTree() bool { return o.Verb == GetTree || o.Verb == DeleteTree }
 
+func (o *Op) onlyReads() bool {
+	return slices.Contains([]Verb{Get, GetOrEmpty, GetTree, CheckIndex, CheckSession, CheckNotExists}, o.Verb)
+}
+
 // ErrValueSize is the error for a value or a body above its limit. Vault and OpenTofu match "Value exceeds" and "too large".
 var ErrValueSize = fmt.Errorf("%w: Value exceeds %d bytes, or the body exceeds %d bytes", ErrTooLarge, api.KVValueMax, api.BodyMax)
 

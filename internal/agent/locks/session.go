@@ -17,6 +17,9 @@ const (
 	delayMin = 100 * time.Millisecond
 	// agentTTL applies to a session without a TTL, which its agent renews. It leaves time for a restart of the agent.
 	agentTTL = 15 * time.Second
+	// endlessLife is the lease of a session that only a request can end. It has a lease at all because agents of release 0.8
+	// report a session without a lease as missing when a client renews it.
+	endlessLife = 100 * 365 * 24 * time.Hour
 
 	behaviorRelease, behaviorDelete = "release", "delete"
 	nodeHealthCheck                 = "serfHealth"
@@ -103,7 +106,13 @@ func (s *Session) ttl() time.Duration {
 	return ttl
 }
 
-// life returns how long the session lasts without a renewal. Consul waits for twice the TTL, and Patroni relies on that.
+// isEndless reports whether the session has neither a TTL nor a check, not even that of its node's health.
+func (s *Session) isEndless() bool {
+	return s.ttl() == 0 && len(s.NodeChecks)+len(s.ServiceChecks) == 0
+}
+
+// life returns how long a session that is not endless lasts without a renewal. Consul waits for twice the TTL, and
+// Patroni relies on that.
 func (s *Session) life() time.Duration { return 2 * cmp.Or(s.ttl(), agentTTL) }
 
 // delay returns the effective lock delay.
@@ -114,5 +123,5 @@ func (s *Session) delay() time.Duration {
 	return min(s.LockDelay, delayMax)
 }
 
-// needsAgent reports whether the agent of the session's node has to renew the session or to watch its checks.
+// needsAgent reports whether the agent of the session's node may have to renew the session or to watch its checks.
 func (s *Session) needsAgent() bool { return s.ttl() == 0 || len(s.checks()) > 0 }

@@ -18,6 +18,8 @@ const revokeAbove = time.Minute
 // Permit returns an error unless the client may change the sessions of a node.
 type Permit func(node string) error
 
+func permitAll(string) error { return nil }
+
 // Create creates a session, and returns its ID.
 func (s *Store) Create(ctx context.Context, r *SessionRequest, permit Permit) (string, error) {
 	described, err := r.session(s.cfg.Node)
@@ -27,13 +29,17 @@ func (s *Store) Create(ctx context.Context, r *SessionRequest, permit Permit) (s
 	if id, failed := s.failedCheck(&described); failed {
 		return "", SessionError(fmt.Sprintf("Check %.256q is missing or in critical state", id))
 	}
-	se := &leasedSession{Session: described}
+	se := &sessionRow{leasedSession{Session: described}, &s.cfg.Host}
 	se.ID = newID()
-	if err := s.grantLeases(ctx, se); err != nil {
+	stopwatchLease, err := s.grantLeases(ctx, &se.leasedSession)
+	if err != nil {
 		return "", err
 	}
 	p := newPlan()
 	p.put(sessionRows+se.ID, encode(se), se.Lease)
+	if stopwatchLease != 0 {
+		p.putStopwatch(&se.leasedSession, stopwatchLease)
+	}
 	revision, err := s.etcd.commit(ctx, p)
 	for revision == 0 && err == nil { // the format is missing or unknown, and a read deals with both
 		if _, err = s.read(ctx); err == nil {
@@ -56,16 +62,22 @@ func newID() string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-// grantLeases asks for both leases at once, so that etcd can write them to its disks together.
-func (s *Store) grantLeases(ctx context.Context, se *leasedSession) error {
-	var other sync.WaitGroup
-	var err, errDelay error
+// grantLeases sets the leases of a session, and returns that of its stopwatch, if it needs one. It asks for all leases
+// at once, so that etcd can write them to its disks together.
+func (s *Store) grantLeases(ctx context.Context, se *leasedSession) (stopwatchLease int64, err error) {
+	if se.isEndless() { // only Destroy starts its lock delay
+		se.Lease, err = s.etcd.grant(ctx, endlessLife)
+		return 0, err
+	}
+	var others sync.WaitGroup
+	var errDelay, errStopwatch error
 	if se.delay() > 0 {
-		other.Go(func() { se.DelayLease, errDelay = s.etcd.grant(ctx, se.life()+se.delay()) })
+		others.Go(func() { se.DelayLease, errDelay = s.etcd.grant(ctx, se.life()+se.delay()) })
+		others.Go(func() { stopwatchLease, errStopwatch = s.grantStopwatch(ctx, se) })
 	}
 	se.Lease, err = s.etcd.grant(ctx, se.life())
-	other.Wait()
-	return cmp.Or(err, errDelay)
+	others.Wait()
+	return stopwatchLease, cmp.Or(err, errDelay, errStopwatch)
 }
 
 // Sessions returns the session with an ID, or all sessions in the order of their IDs if id is empty. It also returns
@@ -76,7 +88,7 @@ func (s *Store) Sessions(ctx context.Context, id string, b Blocking) ([]Session,
 		where = below(sessionRows)
 	}
 	n, index, err := s.block(ctx, where, b, func() (*snapshot, uint64, error) {
-		n, err := s.read(ctx, where)
+		n, err := s.loadShared(ctx, where, b)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -85,7 +97,7 @@ func (s *Store) Sessions(ctx context.Context, id string, b Blocking) ([]Session,
 		}
 		// An expiry leaves no row with an index. The client's index stays valid while the sessions are the same as then.
 		if b.Index != 0 && b.Index < n.revision {
-			if same, _, err := s.etcd.unchanged(ctx, where, b.Index); same || err != nil {
+			if same, _, err := s.unchanged(ctx, where, b.Index); same || err != nil {
 				return n, b.Index, err
 			}
 		}
@@ -101,34 +113,39 @@ func (s *Store) Sessions(ctx context.Context, id string, b Blocking) ([]Session,
 	return list, index, nil
 }
 
-// find returns a session, or nil if it has ended.
-func (s *Store) find(ctx context.Context, id string) (*leasedSession, error) {
-	n, err := s.read(ctx, only(sessionRows+id))
+// find returns a snapshot with a session and its stopwatch.
+func (s *Store) find(ctx context.Context, id string) (*snapshot, error) {
+	n, err := s.read(ctx, only(sessionRows+id), only(stopwatchRows+id))
 	if err != nil {
 		return nil, err
 	}
 	s.guesses.note("", id, n.rows)
-	return n.sessions[id], nil
+	return n, nil
 }
 
 // Renew restarts the TTL of a session. It returns nil if the session has ended.
 func (s *Store) Renew(ctx context.Context, id string, permit Permit) (*Session, error) {
-	se, err := s.find(ctx, id)
-	if se == nil {
+	n, err := s.find(ctx, id)
+	if err != nil || n.sessions[id] == nil {
 		return nil, err
 	}
+	se := n.sessions[id]
 	if err := permit(se.Node); err != nil {
 		return nil, err
 	}
-	if alive, err := s.renewLeases(ctx, se); !alive {
+	if alive, err := s.renewLeases(ctx, se, n); !alive {
 		return nil, err
 	}
 	return &se.Session, nil
 }
 
-// renewLeases renews the longer lease first, so that a failure between the two cannot shorten the lock delay.
-func (s *Store) renewLeases(ctx context.Context, se *leasedSession) (alive bool, err error) {
+// renewLeases renews the longer leases first, so that a failure in between cannot shorten the lock delay. The snapshot
+// comes from find.
+func (s *Store) renewLeases(ctx context.Context, se *leasedSession, n *snapshot) (alive bool, err error) {
 	if se.DelayLease != 0 {
+		if err := s.renewStopwatch(ctx, se, n); err != nil {
+			return false, err
+		}
 		if alive, err := s.etcd.renew(ctx, se.DelayLease); !alive {
 			return false, err
 		}
@@ -140,7 +157,7 @@ func (s *Store) renewLeases(ctx context.Context, se *leasedSession) (alive bool,
 // ends with the last commit, so a call that has failed can be repeated.
 func (s *Store) Destroy(ctx context.Context, id string, permit Permit) error {
 	for {
-		n, err := s.read(ctx, only(sessionRows+id), below(lockRow(id, "")))
+		n, err := s.read(ctx, only(sessionRows+id), only(stopwatchRows+id), below(lockRow(id, "")))
 		if err != nil || n.sessions[id] == nil {
 			return err
 		}
@@ -158,13 +175,32 @@ func (s *Store) Destroy(ctx context.Context, id string, permit Permit) error {
 		}
 		if revision != 0 && p.deletes[only(sessionRows+id)] {
 			s.own.Delete(id)
-			if se.life() > revokeAbove {
+			s.etcd.revoke(ctx, n.rows[stopwatchRows+id].lease)
+			if se.isEndless() || se.life() > revokeAbove {
 				s.etcd.revoke(ctx, se.Lease)
 				s.etcd.revoke(ctx, se.DelayLease)
 			}
 			return nil
 		}
 	}
+}
+
+// DestroyAllOf destroys the sessions of a node, and returns how many it has destroyed.
+func (s *Store) DestroyAllOf(ctx context.Context, node string) (count int, err error) {
+	sessions, _, err := s.Sessions(ctx, "", Blocking{})
+	if err != nil {
+		return 0, err
+	}
+	for _, se := range sessions {
+		if se.Node != node {
+			continue
+		}
+		if err := s.Destroy(ctx, se.ID, permitAll); err != nil {
+			return count, err
+		}
+		count++
+	}
+	return count, nil
 }
 
 // planDestroy returns the next commit of Destroy. The snapshot has the session's lock rows.
@@ -195,13 +231,11 @@ func (s *Store) planDestroy(ctx context.Context, se *leasedSession, locks *snaps
 				continue
 			}
 			n.free(p, key)
-			if delay != 0 {
-				p.put(keyRows+key+delaySuffix, nil, delay)
-			}
+			p.delay(key, delay)
 		}
 	}
 	if len(some) == len(held) {
-		p.delete(sessionRows + se.ID)
+		p.delete(sessionRows+se.ID, stopwatchRows+se.ID)
 	}
 	return p, nil
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,6 +49,8 @@ type Config struct {
 
 	// Node is the name of the agent's node.
 	Node string
+	// Host identifies the agent's host. Only the host that has created a session renews it.
+	Host Host
 	// IsHealthy reports whether a check of the agent exists and has not failed.
 	IsHealthy func(checkID string) bool
 
@@ -63,8 +66,10 @@ type Store struct {
 	turns   [256]chan struct{} // see takeTurn
 	own     sync.Map           // of *ownSession, by ID
 
-	id       atomic.Pointer[string] // the content of idRow; nil before the first read
-	observed atomic.Bool            // see Refresh
+	loads       sharedReads[span, *snapshot]
+	comparisons sharedReads[spanSince, comparison]
+
+	observed atomic.Bool // see Refresh
 }
 
 // New returns a store without contacting etcd. The caller must call [Store.Run].
@@ -88,8 +93,9 @@ func (s *Store) Prefixes() Prefixes {
 
 // Run maintains this agent's sessions and the status until ctx ends, and then closes the connections.
 func (s *Store) Run(ctx context.Context) {
-	var keeper sync.WaitGroup
-	keeper.Go(func() { s.keepOwn(ctx) })
+	var background sync.WaitGroup
+	background.Go(func() { s.keepOwn(ctx) })
+	background.Go(func() { sleep.Every(ctx, probeEvery, func() { s.retryForeign(ctx) }) })
 	var probed time.Time
 	sleep.Every(ctx, tick, func() {
 		s.watches.closeIdle()
@@ -103,7 +109,7 @@ func (s *Store) Run(ctx context.Context) {
 			probed = time.Now()
 		}
 	})
-	keeper.Wait()
+	background.Wait()
 	s.etcd.close()
 	s.watches.closeIf(func(*watch) bool { return true })
 	s.etcd.calls.CloseIdleConnections()
@@ -114,8 +120,7 @@ func (s *Store) findMember(ctx context.Context, h health) {
 	if h.failingFor() >= patience {
 		s.etcd.login.token.Store(nil) // an etcd that was restored from a snapshot blocks on newer tokens
 	}
-	body := object{"success": []object{s.etcd.pageRequest(only(formatRow), 1, 0)}}
-	_, _ = s.etcd.attempt(ctx, request{path: txnPath, body: body}, attemptTimeout) // the client records the result
+	_, _ = s.etcd.attempt(ctx, s.etcd.idRequest(), attemptTimeout) // the client records the result
 }
 
 // Refresh asks for a probe in the background. An agent without clients contacts etcd only while somebody looks at its status.
@@ -167,6 +172,8 @@ type Status struct {
 	Identity
 	// Failure says why requests fail, and is empty if they work.
 	Failure string
+	// Foreign names the members that have shown another store, and is empty if there are none.
+	Foreign string
 	// Requests counts the requests to etcd by result.
 	Requests map[string]uint64
 }
@@ -178,8 +185,17 @@ func (s *Store) Status() Status {
 		Identity: Identity{Root: s.cfg.Root, Prefixes: s.cfg.Prefixes},
 		Requests: map[string]uint64{"ok": h.succeeded, "refused": h.refused, "failed": h.failed},
 	}
-	if id := s.id.Load(); id != nil {
+	if id := s.etcd.id.Load(); id != nil {
 		st.Store = fmt.Sprintf("%x/%s", h.clusterID, *id)
+	}
+	var foreign []string
+	for i, url := range s.cfg.URLs {
+		if _, isForeign := s.etcd.foreign.Load(i); isForeign {
+			foreign = append(foreign, url)
+		}
+	}
+	if foreign != nil {
+		st.Foreign = fmt.Sprintf("%s: %v", strings.Join(foreign, ", "), errOtherStore)
 	}
 	if h.failingFor() >= patience {
 		st.Failure = fmt.Sprintf("%v: %v", ErrUnavailable, h.failure)

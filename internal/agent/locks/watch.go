@@ -27,6 +27,7 @@ type watches struct {
 }
 
 type watch struct {
+	begun  time.Time
 	isOpen atomic.Bool
 	next   atomic.Pointer[chan struct{}] // is closed at the next event, and when the watch opens or breaks
 
@@ -38,6 +39,12 @@ type watch struct {
 
 func (w *watch) signal() { close(*w.next.Swap(new(make(chan struct{})))) }
 
+// untilRecheck returns the time until the next multiple of a period. The queries of a watch thus wake together, and
+// can share their read.
+func (w *watch) untilRecheck(period time.Duration) time.Duration {
+	return period - time.Since(w.begun)%period
+}
+
 // join returns the watch of a span. The caller must pass it to leave.
 func (ws *watches) join(s span) *watch {
 	ws.mu.Lock()
@@ -45,7 +52,7 @@ func (ws *watches) join(s span) *watch {
 	w := ws.bySpan[s]
 	if w == nil {
 		ctx, cancel := context.WithCancel(context.Background())
-		w = &watch{stop: cancel}
+		w = &watch{begun: time.Now(), stop: cancel}
 		w.next.Store(new(make(chan struct{})))
 		ws.bySpan[s] = w
 		go ws.keepOpen(ctx, s, w)

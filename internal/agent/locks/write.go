@@ -8,13 +8,8 @@ import (
 	"time"
 )
 
-const (
-	// contentionMax is how long a transaction begins again while others change what it has read.
-	contentionMax = 10 * time.Second
-	// freeKeys and freeBytes bound the keys that one commit frees. With one more value of the largest size, the commit
-	// is still below etcd's default limit of 1.5 MiB.
-	freeKeys, freeBytes = 24, 256 << 10
-)
+// contentionMax is how long a transaction begins again while others change what it has read.
+const contentionMax = 10 * time.Second
 
 // Transact applies all operations, or none of them. It reads what they name, applies Consul's rules, and commits if
 // nothing of that has changed. Otherwise it begins again.
@@ -29,8 +24,12 @@ func (s *Store) Transact(ctx context.Context, ops []Op) (Outcome, error) {
 			return out, err
 		}
 	}
+	load := s.loadToRead
+	if slices.ContainsFunc(ops, func(o Op) bool { return !o.onlyReads() }) {
+		load = s.load
+	}
 	for begun := time.Now(); time.Since(begun) < contentionMax; {
-		n, err := s.load(ctx, spans...)
+		n, err := load(ctx, spans...)
 		if err != nil {
 			return Outcome{}, err
 		}
@@ -126,44 +125,4 @@ func (s *Store) takeTurn(ctx context.Context, key string) (done func()) {
 	case <-ctx.Done():
 	}
 	return func() {}
-}
-
-// freeExpired tries to free keys whose holders have expired. The caller reads again to see which keys remain.
-func (s *Store) freeExpired(ctx context.Context, keys []string) error {
-	for some := range slices.Chunk(keys, freeKeys) {
-		n, err := s.readKeys(ctx, some)
-		if err != nil {
-			return err
-		}
-		p := newPlan()
-		for _, key := range n.fitting(n.expired()) {
-			n.free(p, key)
-		}
-		if len(p.puts) > 0 {
-			if _, err := s.etcd.commit(ctx, p); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func (s *Store) readKeys(ctx context.Context, keys []string) (*snapshot, error) {
-	var spans []span
-	for _, key := range keys {
-		spans = append(spans, spanOf(key, false))
-	}
-	return s.read(ctx, spans...)
-}
-
-// fitting returns the first keys whose values fit into one commit.
-func (n *snapshot) fitting(keys []string) []string {
-	size := 0
-	for i, key := range keys {
-		if size > freeBytes {
-			return keys[:i]
-		}
-		size += len(n.pairs[key].Value)
-	}
-	return keys
 }

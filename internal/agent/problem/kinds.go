@@ -81,6 +81,7 @@ var Kinds = []Kind{
 	{Code: api.ProblemRecordUnreadable, Severity: warning, patience: brief, common: true, rule: recordUnreadable},
 	{Code: api.ProblemQueryConflict, Severity: warning, patience: brief, common: true, rule: queryConflict},
 	{Code: api.ProblemStoreNearlyFull, Severity: warning, rule: storeNearlyFull},
+	{Code: api.FindingEtcdURLUnusable, Severity: warning, ofLoad: true, rule: func(s *Sight) finding { return finding{cause: s.Etcd.Foreign} }},
 	{Code: api.ProblemEtcdHidesKeys, Severity: warning, ofLoad: true, rule: etcdHidesKeys},
 	{Code: api.ProblemFactsDiffer, Severity: warning, rule: writesUnsent},
 	{Code: api.ProblemLogHung, Severity: warning, patience: hang.Limit, rule: func(s *Sight) finding { return hung(s.Busy.Log) }},

@@ -125,6 +125,7 @@ var faults = map[api.ProblemCode]struct {
 	api.ProblemRotationUnfinished: {"2 ring keys", func(s *Sight) { s.Keys = 2 }},
 	api.ProblemEtcdFailing:        {"no leader", func(s *Sight) { s.Etcd.Failure = "etcdserver: no leader" }},
 	api.ProblemEtcdSettingsDiffer: {"b has another etcd", func(s *Sight) { s.Etcd.Differing = []string{"b has another etcd"} }},
+	api.FindingEtcdURLUnusable:    {"another etcd", func(s *Sight) { s.Etcd.Foreign = "this member belongs to another etcd" }},
 	api.ProblemEtcdHidesKeys:      {"below locks/", func(s *Sight) { s.Etcd.Hiding = []string{"locks/"} }},
 	api.ProblemBackupOverdue:      {"by 2026-01-01T00:00:00Z", func(s *Sight) { s.BackupDue = begin }},
 	api.ProblemAddressUnreachable: {"another address", func(s *Sight) { s.Misplaced = uint64(s.Now.Unix()) }},

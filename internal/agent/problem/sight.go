@@ -102,6 +102,7 @@ type Federation struct {
 // Etcd is what an agent observes of the store for locks.
 type Etcd struct {
 	Failure   string   // why requests to etcd fail
+	Foreign   string   // the members of etcd that have another store
 	Differing []string // for each live member with other settings, its name and the difference
 	Hiding    []string // the prefixes below which there are gossiped keys
 }
