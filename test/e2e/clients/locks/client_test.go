@@ -29,7 +29,8 @@ type client struct {
 	agent   *server
 	session string
 	random  *rand.Rand
-	written atomic.Int64 // the number of writes that have succeeded
+	timeout time.Duration // of each request
+	written atomic.Int64  // the number of writes that have succeeded
 }
 
 // run sends random requests for a key until ctx ends, and returns their history. It completes its last request.
@@ -97,7 +98,9 @@ func (c *client) read(key string) (entry, error) {
 		Session     string
 		ModifyIndex uint64
 	}
-	err := c.agent.call(c.t.Context(), "GET", agentURL+"kv/"+key, "", &pairs)
+	ctx, cancel := context.WithTimeout(c.t.Context(), c.timeout)
+	defer cancel()
+	err := c.agent.call(ctx, "GET", agentURL+"kv/"+key, "", &pairs)
 	if status, ok := errors.AsType[*statusError](err); ok && status.code == http.StatusNotFound {
 		return entry{}, nil
 	}
@@ -114,6 +117,8 @@ func (c *client) write(key string, op operation) (accepted bool, err error) {
 	case acquire, release:
 		url += fmt.Sprintf("?%s=%s", op.verb, op.session)
 	}
-	err = c.agent.call(c.t.Context(), method, url, op.value, &accepted)
+	ctx, cancel := context.WithTimeout(c.t.Context(), c.timeout)
+	defer cancel()
+	err = c.agent.call(ctx, method, url, op.value, &accepted)
 	return accepted, err
 }

@@ -4,8 +4,9 @@
 // process in a network namespace of its own. Run the tests with .ci/run locks-faults.
 //
 // The tests need root. Porcupine checks that each history of operations on a key is linearizable, where a write with an
-// unknown outcome may take effect at any later time, or never. No session expires in those histories. The test with
-// Patroni covers that: it cuts off the primary, which must refuse writes by the time that the replica accepts them.
+// unknown outcome may take effect at any later time, or never. No session expires in those histories. Other tests
+// cover that: holders that watch their lock must never overlap, and a primary of Patroni that is cut off must refuse
+// writes by the time that the replica accepts them.
 package locks
 
 import (
@@ -16,6 +17,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -49,9 +52,14 @@ type server struct {
 	number  int // in the lab
 	command []string
 	process *launch.Process
+
+	dir   string // its data directory
+	mount string // the arguments of a mount command that only its process sees, if any
 }
 
 // startCluster returns when every agent can write to etcd. Each agent prefers a different member.
+//
+// Each member has a file system of its own, so that its disk can hang.
 func startCluster(t *testing.T, prefix string) *cluster {
 	netlab.Require(t)
 	dir, hearsay := t.TempDir(), *program
@@ -69,13 +77,15 @@ func startCluster(t *testing.T, prefix string) *cluster {
 	}
 	for i := range size {
 		name := fmt.Sprint("m", i)
-		c.members = append(c.members, c.add(i, "etcd", "--name", name, "--data-dir", filepath.Join(dir, name),
+		disk := filepath.Join(dir, name)
+		c.members = append(c.members, c.add(i, disk, newDisk(t, disk), "etcd", "--name", name, "--data-dir", filepath.Join(disk, "data"),
 			"--initial-cluster", strings.Join(peers, ","), "--listen-peer-urls", urlOf(i, 2380), "--initial-advertise-peer-urls", urlOf(i, 2380),
 			"--listen-client-urls", urls[i], "--advertise-client-urls", urls[i]))
 	}
 	for i := range size {
 		name := fmt.Sprint("a", i)
-		c.agents = append(c.agents, c.add(size+i, hearsay, "agent", "--insecure", "--name", name, "--data", filepath.Join(dir, name),
+		data := filepath.Join(dir, name)
+		c.agents = append(c.agents, c.add(size+i, data, "", hearsay, "agent", "--insecure", "--name", name, "--data", data,
 			"--bind", fmt.Sprint(netlab.Addr(size+i), ":7946"), "--join", fmt.Sprint(netlab.Addr(size), ":7946"),
 			"--etcd", strings.Join(slices.Concat(urls[i:], urls[:i]), ","), "--etcd-prefixes", prefix))
 	}
@@ -87,14 +97,32 @@ func startCluster(t *testing.T, prefix string) *cluster {
 
 func urlOf(host, port int) string { return fmt.Sprintf("http://%s:%d", netlab.Addr(host), port) }
 
-func (c *cluster) add(number int, command ...string) *server {
-	s := &server{Host: c.lab.Host(number), number: number, command: command}
+// newDisk creates a file system in a file, and returns the arguments that mount it on a new directory.
+func newDisk(t *testing.T, dir string) (mount string) {
+	must(t, os.Mkdir(dir, 0o700))
+	run(t, "mkfs.ext4", "-q", dir+".img", "512M")
+	return fmt.Sprintf("-o loop '%s.img' '%[1]s'", dir)
+}
+
+func run(t *testing.T, program string, args ...string) {
+	t.Helper()
+	if out, err := exec.Command(program, args...).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", program, err, out)
+	}
+}
+
+func (c *cluster) add(number int, dir, mount string, command ...string) *server {
+	s := &server{Host: c.lab.Host(number), number: number, command: command, dir: dir, mount: mount}
 	c.start(s)
 	return s
 }
 
 func (c *cluster) start(s *server) {
-	cmd := s.Command(c.t.Context(), s.command[0], s.command[1:]...)
+	command := s.command
+	if s.mount != "" { // each command of a host has its own mount namespace, which ends with its process
+		command = append([]string{"sh", "-c", "mount " + s.mount + ` && exec "$@"`, "sh"}, command...)
+	}
+	cmd := s.Command(c.t.Context(), command[0], command[1:]...)
 	cmd.Env = launch.Environ()
 	s.process = launch.ForTest(c.t, cmd)
 }

@@ -3,7 +3,12 @@
 package locks
 
 import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"sync"
 	"syscall"
 )
 
@@ -30,6 +35,41 @@ func (c *cluster) pause(victims ...*server) (repair func()) {
 			must(c.t, s.process.Signal(syscall.SIGCONT))
 		}
 	}
+}
+
+// reboot kills agents, and starts them with another boot ID.
+func (c *cluster) reboot(victims ...*server) (repair func()) {
+	for _, s := range victims {
+		file := filepath.Join(c.t.TempDir(), "boot_id")
+		must(c.t, os.WriteFile(file, []byte(rand.Text()+"\n"), 0o644))
+		s.mount = fmt.Sprintf("--bind '%s' /proc/sys/kernel/random/boot_id", file)
+	}
+	return c.kill(victims...)
+}
+
+// hangDisk blocks all writes to the disks of some members.
+func (c *cluster) hangDisk(victims ...*server) (repair func()) {
+	// An open directory keeps its file system reachable even if the member ends, so that no disk stays frozen.
+	var dirs []*os.File
+	for _, s := range victims {
+		dir, err := os.Open(fmt.Sprintf("/proc/%d/root%s", s.process.Pid(), s.dir))
+		must(c.t, err)
+		dirs = append(dirs, dir)
+	}
+	freeze := func(flag string) {
+		for _, dir := range dirs {
+			run(c.t, "fsfreeze", flag, fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), dir.Fd()))
+		}
+	}
+	freeze("--freeze")
+	repair = sync.OnceFunc(func() {
+		freeze("--unfreeze")
+		for _, dir := range dirs {
+			dir.Close()
+		}
+	})
+	c.t.Cleanup(repair)
+	return repair
 }
 
 // partition separates the victims from all other servers.

@@ -23,6 +23,8 @@ const (
 	faultLength = 7 * time.Second
 	// progress is the number of successful writes that each client must make in each phase of a round.
 	progress = 8
+	// impatience is a client's timeout that is shorter than the 2 s after which an agent tries another member.
+	impatience = 1500 * time.Millisecond
 )
 
 // Two clients at each agent compete for one key. Each round has one fault and a new key, so that writes with an
@@ -41,12 +43,16 @@ func TestHistoriesUnderFaultsAreLinearizable(t *testing.T) {
 	var all []operation
 	for i, r := range []round{
 		{name: "kill an agent", fault: c.kill, victims: agent},
+		// Each agent still uses the member that it prefers.
+		{name: "pause a member of impatient clients", fault: c.pause, victims: func() []*server { return c.members[random.IntN(size):][:1] }, timeout: impatience},
+		{name: "reboot an agent", fault: c.reboot, victims: agent},
 		{name: "pause an agent", fault: c.pause, victims: agent},
 		{name: "cut off an agent", fault: c.partition, victims: agent},
 		{name: "cut off the leader with an agent", fault: c.partition, victims: func() []*server { return append(leader(), agent()...) }},
 		{name: "drop etcd's responses", fault: c.dropResponses, victims: func() []*server { return c.agents }},
 		{name: "kill the leader", fault: c.kill, victims: leader},
 		{name: "pause the leader", fault: c.pause, victims: leader},
+		{name: "hang the leader's disk", fault: c.hangDisk, victims: leader},
 		{name: "pause two members", fault: c.pause, victims: func() []*server { return c.members[1:] }, losesQuorum: true},
 		{name: "kill all members", fault: c.kill, victims: func() []*server { return c.members }, losesQuorum: true},
 	} {
@@ -74,6 +80,7 @@ type round struct {
 	fault       fault
 	victims     func() []*server
 	losesQuorum bool
+	timeout     time.Duration // of the clients, if they are impatient
 }
 
 // record returns the history of a key, ordered by the start of the operations. All clients must make progress
@@ -85,6 +92,7 @@ func (r round) record(t *testing.T, clients []*client, key string) []operation {
 	defer stop()
 	histories := make([][]operation, len(clients))
 	for i, c := range clients {
+		c.timeout = cmp.Or(r.timeout, patience)
 		running.Go(func() { histories[i] = c.run(ctx, key) })
 	}
 	awaitProgress(t, "before: "+r.name, clients)
