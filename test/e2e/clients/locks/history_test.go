@@ -30,6 +30,7 @@ const (
 // Two clients at each agent compete for one key. Each round has one fault and a new key, so that writes with an
 // unknown outcome do not accumulate in a history.
 func TestHistoriesUnderFaultsAreLinearizable(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, "locks/")
 	random := rand.New(rand.NewPCG(testseed.Shift(uint64(1)), 0))
 	var clients []*client

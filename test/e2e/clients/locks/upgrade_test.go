@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
@@ -31,7 +30,7 @@ func TestAgentsShareEtcdWithRelease08(t *testing.T) {
 	c := &mixed{cluster: startCluster(t, "locks/"), holders: make(map[string]string)}
 	source, old := t.TempDir(), filepath.Join(t.TempDir(), "hearsay")
 	run(t, "../../../../tools/release", source, firstWithLocks)
-	must(t, launch.Build(t.Context(), source, old, "-trimpath"))
+	run(t, "env", "GOWORK=off", "go", "-C", source, "build", "-trimpath", "-o", old, "./cmd/hearsay") // the workspace has only this checkout
 	staysOld, staysNew, moves := c.agents[0], c.agents[1], c.agents[2]
 	c.restart(staysOld, old)
 	c.restart(moves, old)
