@@ -100,7 +100,7 @@ func draw(seed uint64) story {
 	s := story{seed: seed, hosts: 2 + r.IntN(7), restarts: pick(r, withDisk, sameName, newName)}
 	s.slow, s.far, s.bulky = r.IntN(3) == 0, r.IntN(3) == 0, r.IntN(3) == 0
 	pause := func() time.Duration {
-		return pick[time.Duration](r, 0, 50, 1000, 3000, 5000, 12_000, 20_000, 45_000, 90_000) * time.Millisecond
+		return time.Duration(pick(r, 0, 50, 1000, 3000, 5000, 12_000, 20_000, 45_000, 90_000)) * time.Millisecond
 	}
 	names := slices.Sorted(maps.Keys(deeds))
 	for range 1 + r.IntN(5) {
