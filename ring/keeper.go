@@ -83,7 +83,9 @@ func newKeeper[M any](node Node[M], source placement.Source, describe func(M) Me
 }
 
 // Ring returns the newest ring. It is cheap enough to call for each request, and waits neither for the node nor for a
-// callback. If the keeper comes from [Follow] or [Of], the ring shows the node's present members.
+// callback. If the keeper comes from [Follow] or [Of], the ring shows the node's present members. Right after a change,
+// calls therefore wait until the new ring is computed, which takes some milliseconds with 1,000 members. For a simulated
+// node, call Ring only from the goroutine of the lab.
 func (k *Keeper) Ring() *Ring {
 	if k.follows != nil && k.edition.Load() != k.source.Edition() && k.follows() {
 		k.catchUp()

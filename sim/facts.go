@@ -122,8 +122,7 @@ func (r replica) Follow(ctx context.Context, f func()) {
 }
 
 // followFacts calls the followers of the facts, once for all changes of this instant.
-// followFacts schedules the handlers of the KV store if readers see a change. The machine's events would not do, because
-// the store shows the writes of a sync only after the events.
+// It goes by the store's edition, because the store shows the writes of a sync only after their events.
 func (n *Node) followFacts() {
 	edition := n.machine.SharedEdition()
 	if n.following || len(n.onFacts) == 0 || edition == n.factsEdition {

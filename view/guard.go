@@ -28,9 +28,10 @@ type Guard struct {
 	// Limit is how long members are held at most, default [GuardLimit].
 	Limit time.Duration
 
-	began time.Time // of the suspicion; zero: there is none
-	low   time.Time // when the missing members fell below Share; zero: they have not
-	ended time.Time // end of the last suspicion; members that went missing before it count as dead
+	began time.Time     // of the suspicion; zero: there is none
+	first member.NodeID // the member whose death dates began; zero: there is none
+	low   time.Time     // when the missing members fell below Share; zero: they have not
+	ended time.Time     // end of the last suspicion; members that went missing before it count as dead
 	lost  int
 	held  map[member.NodeID]bool
 	// dropped are the members that [Member.Discovered] leaves out, apart from those that have left.
@@ -107,8 +108,8 @@ func (g *Guard) drop(id member.NodeID) {
 // decide begins, continues or ends the suspicion of a partition. Its results are those of [Guard.Look].
 func (g *Guard) decide(now time.Time, present int, absent []absentee) (changed bool, next time.Time) {
 	began := g.began
-	if began.IsZero() {
-		began = g.firstDeath(now, absent)
+	if began.IsZero() || g.dropped[g.first] { // another node has told that the first death was a single failure
+		began, g.first = g.firstDeath(now, absent)
 	}
 	c := g.count(began, absent)
 	many := g.isMany(c.missing, present+c.all)
@@ -145,15 +146,15 @@ func (g *Guard) isMany(missing, all int) bool {
 // firstDeath returns when a suspicion would have begun that this node only now has reason for. That is usually now,
 // because each earlier death has led to a drop. A new node, however, finds members that have been dead for minutes. It
 // holds them for as long as the older nodes do.
-func (g *Guard) firstDeath(now time.Time, absent []absentee) time.Time {
-	first := now
+func (g *Guard) firstDeath(now time.Time, absent []absentee) (first time.Time, id member.NodeID) {
+	first = now
 	for _, a := range absent {
 		mayBeHeld := a.dead && !g.dropped[a.id] && a.since.After(g.ended) && now.Sub(a.since) < g.limit()
 		if mayBeHeld && a.since.Before(first) {
-			first = a.since
+			first, id = a.since, a.id
 		}
 	}
-	return first
+	return first, id
 }
 
 // tally is how many of the silent members count.

@@ -112,6 +112,26 @@ func TestANewNodeDoesNotHoldWhomTheOthersHaveDropped(t *testing.T) {
 	}
 }
 
+// No list names the first member until the others have died. A node that starts just then takes it for one of them.
+func TestAnOldDeathDoesNotShortenTheHoldOfANewNode(t *testing.T) {
+	for _, after := range []time.Duration{5500 * time.Millisecond, 6 * time.Second, 6500 * time.Millisecond} {
+		c := start(t, 12, 1)
+		c.lose(11)
+		c.Advance(9 * time.Minute)
+		for i := 7; i < 11; i++ {
+			c.Kill(i)
+		}
+		c.Advance(after)
+		c.Start(12)
+		c.Advance(40 * time.Second)
+		held := c.Node(0).Discovery().Held()
+		c.Advance(2 * time.Minute)
+		if now := c.Node(0).Discovery().Held(); now != held {
+			t.Errorf("a node has started %v after the failure, and then %d of %d members are still held", after, now, held)
+		}
+	}
+}
+
 func TestAListOutlastsItsAuthor(t *testing.T) {
 	c := start(t, 5, 1)
 	c.lose(3)
