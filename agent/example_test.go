@@ -35,7 +35,7 @@ func ExampleStart() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	for _, m := range a.Node().LiveMembers() {
+	for _, m := range a.Node().AvailableMembers() {
 		fmt.Println(m.Name, "is", m.State)
 	}
 	fmt.Println(a.Close())

@@ -1,7 +1,14 @@
-// Command blocks is a chain of blocks that peers broadcast. Each node is given the address
-// of one other, and finds the rest. A node that makes a block broadcasts it, and one that
-// has missed a block asks for it. The command runs its nodes on the loopback interface and
-// prints what happens. It fails unless all hold the same chain in the end.
+// Command blocks is a toy blockchain. Each node is given the address of one other node, and finds the rest. A node
+// that creates a block broadcasts it, and a node that has missed a block requests it with a query. The command runs
+// its nodes on loopback with limited bandwidth, and fails unless all nodes end up with the same chain.
+//
+// The node that creates a block uploads it only once, and the other nodes forward the pieces to each other.
+// Reaching the whole cluster therefore usually takes less than twice as long as sending the block to a single peer.
+//
+// Each block contains the hash of its parent, so a node can request any parent that it lacks. Once a second, each
+// node also asks a peer for its latest block, and for missing transactions (see [Pool]). Any node can create a
+// block, and the longest branch wins. The tests run the same [Peer] in the simulator, with packet loss, a late join,
+// a fork, and a partition that is long enough to lose messages.
 package main
 
 import (

@@ -18,9 +18,9 @@ const (
 // askTimeout is how long one member is waited for before another is asked.
 const askTimeout = 2 * time.Second
 
-// others returns the names of the other members that are not gone.
+// others returns the names of the other members that can take a request.
 func others(node hearsay.AnyNode) (names []string) {
-	for _, m := range node.LiveMembers() {
+	for _, m := range node.AvailableMembers() {
 		if !m.Self {
 			names = append(names, m.Name)
 		}

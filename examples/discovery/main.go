@@ -1,6 +1,6 @@
-// Discovery is a small web service that its agent knows: it registers itself when it starts and
-// deregisters when it ends. The agent checks it every second, so that a proxy which asks the
-// agent over DNS takes it out soon after a crash. README.md shows three of them behind HAProxy.
+// Command discovery is a small web service that registers with its agent when it starts, and deregisters when you
+// stop it with Ctrl-C. The agent checks it every second, so a proxy that asks the agent over DNS removes it soon
+// after a crash. examples/README.md shows three such services behind HAProxy.
 package main
 
 import (

@@ -1,6 +1,9 @@
-// Command flags is feature flags without a server: every node publishes the
-// flags that it owns as metadata, and each works out by itself which value counts.
-// It runs three nodes on the loopback interface and prints what happens.
+// Command flags shares feature flags without a server. It runs three nodes on loopback, changes some flags, and
+// prints what each node sees.
+//
+// A node sets a flag by publishing a version number and a value in its metadata, under the key flag/NAME. If several
+// nodes publish the same flag, the highest version wins, and then the highest node ID. Every node applies this rule
+// locally. Because flags are metadata, a node's flags disappear when that node is gone.
 package main
 
 import (

@@ -18,7 +18,7 @@ const (
 	latency = 100 * time.Millisecond
 )
 
-// The ways of running the node; README.md has them as flags.
+// The ways of running the node; the package comment has them as flags.
 var (
 	plain    = Config{AckDelay: AckDelay, Compare: Compare}
 	straight = Config{AckDelay: 30 * time.Second, Compare: Compare}

@@ -1,9 +1,23 @@
-// Command maelstrom is a node for Maelstrom, a workbench for distributed systems: it speaks
-// JSON on standard input and output, and serves the workloads broadcast, g-set, unique-ids
-// and echo. Values that clients broadcast travel by hearsay's protocol for messages,
-// package core/broadcast, whose packets are carried in JSON.
+// Command maelstrom is a node for Maelstrom, a test workbench for distributed systems. It exchanges JSON on standard
+// input and output, and serves the workloads broadcast, g-set, unique-ids and echo. It uses only hearsay's broadcast
+// protocol, package core/broadcast, without failure detection, sockets or encryption. The member list is fixed, so a
+// partitioned node is never declared dead.
 //
-// README.md says how to run it.
+// A node acknowledges a broadcast as soon as it accepts it, and includes the value in all later reads. Duplicates are
+// detected by message ID, so a value that clients broadcast twice appears twice. The node ignores the topology that
+// Maelstrom suggests, and loses its state when it restarts, which Maelstrom allows.
+//
+// Maelstrom requires Java. To pass flags to the node, wrap it in a script. All nodes need the same flags.
+//
+//	go build -o node ./examples/maelstrom
+//	printf '#!/bin/sh\nexec "$(dirname "$0")/node" -batch 300ms\n' > node.sh && chmod +x node.sh
+//	maelstrom test -w broadcast --bin ./node.sh --node-count 25 --time-limit 20 --rate 100 --latency 100 --nemesis partition
+//
+// "go test ./examples/maelstrom -v" runs challenges 3c to 3e of Gossip Glomers (https://fly.io/dist-sys/) in virtual
+// time, without Maelstrom, and prints the messages per request and the latency. The node passes 3d with -batch 300ms,
+// and 3e with -batch 1300ms. It also passes 3d without a hub, with -ack-delay 30s. That delay is longer than the
+// test, so all acknowledgments are piggybacked and nothing is retransmitted. Nodes then discover lost messages from
+// gaps in the sequence numbers, and by comparing with their peers.
 package main
 
 import (

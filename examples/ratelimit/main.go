@@ -1,6 +1,10 @@
-// Command ratelimit is a rate limiter for a cluster, which keeps its rules and counts over a restart
-// of all nodes. It reads lines from standard input: "CLIENT" asks for a request, and "CLIENT LIMIT
-// SECONDS" sets a rule.
+// Command ratelimit limits each client's request rate across a whole cluster. It keeps the rules as typed values in
+// the KV store, and counts requests in counters that expire with their time window. Rules and counts survive a restart
+// of all nodes. The command reads lines from standard input: "CLIENT" makes a request, and "CLIENT LIMIT SECONDS"
+// sets a rule.
+//
+// The limit is approximate, because each node decides without consulting the others. During a partition, a client
+// may be able to use its full allowance on each side.
 package main
 
 import (

@@ -1,7 +1,37 @@
-// Command ring is a small replicated cache in the manner of Dynamo: keys have three homes
-// in different zones, found by a consistent-hash ring that each node keeps from its
-// members. Without flags it runs six nodes on the loopback interface, kills one, starts it
-// again, and prints what happens to the keys. With -name it is one node.
+// Command ring is a small replicated cache in the style of Dynamo. A consistent-hash ring assigns each key to three
+// home nodes in different zones. Without flags, the command runs six nodes on loopback, kills and restarts a node,
+// and checks that no data was lost. With -name it runs a single node, which serves the cache over HTTP:
+//
+//	go run ./examples/ring -name ann -zone north -bind 127.0.0.1:7001 -http 127.0.0.1:8001
+//	go run ./examples/ring -name bob -zone south -join 127.0.0.1:7001 -http 127.0.0.1:8002
+//	go run ./examples/ring -name cat -zone west  -join 127.0.0.1:7001 -http 127.0.0.1:8003
+//	curl -X PUT --data-binary blue http://127.0.0.1:8001/keys/color
+//	curl http://127.0.0.1:8003/keys/color
+//
+// # How it works
+//
+//   - Sloppy quorum: a write goes to the key's three homes, and succeeds after two acknowledgments. If a home is
+//     suspect or does not respond within a second, the write also goes to a stand-in.
+//   - Hinted handoff: a stand-in remembers which home a write was meant for, and hands the write over when that
+//     home recovers.
+//   - Rebalancing: when a member dies, the next member on the ring takes over its keys, and receives copies from the
+//     other homes. A member that returns gets its keys back in the same way. A former home drops a key once all
+//     current homes have it.
+//   - Read repair: a read that finds an outdated replica updates that replica.
+//
+// # What is promised
+//
+// An acknowledged write survives the loss of one replica, provided that no second replica is lost before the cache
+// has made a new copy. Suspicions and partitions lose no writes: once all handoffs have finished, a read returns the
+// acknowledged value or a newer value. The tests check this in the simulator, with skewed clocks. The cache has
+// these limits:
+//
+//   - Of two concurrent writes, the later timestamp wins, even if the hosts' clocks disagree.
+//   - You may not see your own write immediately. During a partition, and briefly after each membership change, a
+//     read may go to other replicas than the write did, and return an old value or nothing.
+//   - A write that fails with [ErrReplicas] may still take effect.
+//   - There is no deletion, expiry, memory limit or persistence.
+//   - There is no authentication, so serve the HTTP interface only on loopback.
 package main
 
 import (
