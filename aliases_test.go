@@ -325,7 +325,7 @@ func (a *aliases) document(t *testing.T, file string, text []byte) []byte {
 	return a.qualifyLinks(append(out, text[done:]...))
 }
 
-// linkTo returns a link to a method of a type in another package. A link needs the whole path of a package
+// linkTo returns a link to a method or field of a type in another package. A link needs the whole path of a package
 // that this one may not import.
 func linkTo(origin, method string) string {
 	pkg, _, _ := strings.Cut(origin, ".")
@@ -353,15 +353,18 @@ func (a *aliases) methodLinks(origin string) string {
 	return "//\n// Methods: " + strings.Join(lines, ",\n// ") + ".\n"
 }
 
-// qualifyLinks makes links to the methods of aliases lead to the original types, since they would otherwise be shown
+// qualifyLinks makes links to the methods and fields of aliases lead to the original types, since they would otherwise be shown
 // as plain text. Blocks of code have no links, and stay as they are.
 func (a *aliases) qualifyLinks(text []byte) (out []byte) {
 	for line := range strings.Lines(string(text)) {
 		if strings.HasPrefix(strings.TrimSpace(line), "// ") {
 			for origin, name := range a.names {
-				for _, m := range a.methods[origin] {
-					line = strings.ReplaceAll(line, "["+name+"."+m.Name.Name+"]", linkTo(origin, m.Name.Name))
-				}
+				line = link.ReplaceAllStringFunc(line, func(l string) string {
+					if part, found := strings.CutPrefix(l, "["+name+"."); found {
+						return linkTo(origin, strings.TrimSuffix(part, "]"))
+					}
+					return l
+				})
 			}
 		}
 		out = append(out, line...)

@@ -102,10 +102,13 @@ func (n *Node) After(d time.Duration, f func()) {
 // shutdownWait is the part of its six seconds for which Shutdown waits for the network. The rest is for the last save.
 const shutdownWait = 5500 * time.Millisecond
 
-// Shutdown is the way to stop a node: it leaves the cluster and closes the node. It leaves even if
-// ctx has ended, and takes six seconds at most. Errors are those of [Node.Leave] and [Node.Close].
-// [ErrUndelivered] means that the last writes or broadcasts may be lost. To give them more time, first call
-// [Node.Leave] with a later deadline.
+// Shutdown stops the node gracefully: it leaves the cluster, saves the node's state and closes its sockets. It works
+// even if ctx has ended, so you can defer it. Unless the disk is slow, it takes at most six seconds.
+//
+// Shutdown does not wait for running handlers, and discards the messages that they have not read.
+//
+// Errors are those of [Node.Leave] and [Node.Close], and a second call returns [ErrClosed]. [ErrUndelivered] means
+// that the last writes or broadcasts may be lost. To give them more time, first call [Node.Leave] with a later deadline.
 func (n *Node) Shutdown(ctx context.Context) error {
 	driverOf(n).StopBy(time.Now().Add(shutdownWait))
 	_, err := n.Leave(context.WithoutCancel(ctx))

@@ -113,9 +113,10 @@ type Config struct {
 	// list it, so the rule may change its mind. Call [Node.Reconsider] to apply a new rule to
 	// the present members.
 	//
-	// Give all members the same rule, or a node is a member for some and not for others. A
-	// refused node still has the ring key, and shared facts that it writes at members that admit
-	// it reach the others as well. To lock a node out, replace the ring key.
+	// Give all members the same rule, or a node is a member for some and not for others, and the
+	// cleanup of tombstones waits for as long as they disagree. A refused node still has the ring
+	// key, and shared facts that it writes at members that admit it reach the others as well. To
+	// lock a node out, replace the ring key.
 	//
 	// Calls of the rule come one at a time, in a goroutine of their own. If a call takes more
 	// than 20 ms, the candidate is told to try again, which [Node.Join] does for ten seconds.
@@ -166,7 +167,7 @@ type Config struct {
 
 	// Heard is what [Node.ExportHeard] returned at the end of an earlier epoch. With it the node
 	// gets the messages that were sent while it was stopped, if another member still keeps them,
-	// and a count of those that it has missed ([Message.Missed]). They come soon after the start:
+	// and a count of those that it has missed ([view.Message.Missed]). They come soon after the start:
 	// see Subscribe. Nil: it gets no message that was sent before it joins.
 	Heard []byte
 
@@ -176,7 +177,7 @@ type Config struct {
 	// methods of the node but those that wait for other members.
 	//
 	// Broadcasts that these subscriptions have not read when the node stops are reported after the
-	// restart ([Message.Missed]), given DataDir or Heard. That includes a subscription whose context
+	// restart ([view.Message.Missed]), given DataDir or Heard. That includes a subscription whose context
 	// has ended in the minute before, as after a signal. With DataDir they are counted in [Node.Close],
 	// even if the program reads them after that.
 	//

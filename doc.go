@@ -1,6 +1,11 @@
-// Package hearsay embeds a gossip node in a Go program. The nodes of a cluster tell each other
-// which members are alive, what each member publishes about itself, and what all of them share.
-// There is no server.
+// Package hearsay embeds a gossip node in a Go program. The nodes of a cluster share a member list, each
+// member's metadata and a replicated KV store, and can send each other messages. There is no server and no
+// leader. The guide docs/embedding.md leads from a first program to the settings for production.
+//
+// Most types in this package are aliases of types in package [view], which the simulator shares. The comment
+// of each alias repeats its fields and methods, so "go doc hearsay.Facts" shows the whole KV API. To look up a
+// single method or field, use the original name, as in "go doc view.Facts.Put". The examples for the KV store
+// are in package view too.
 //
 // # What most programs need
 //
@@ -8,91 +13,104 @@
 //
 // To start and stop:
 //
-//   - [Start] makes a node from a [Config], such as [LAN] returns. Set its seeds, at which the node finds
-//     the cluster, and its ring, which holds the cluster's key ([seal.LoadRing]).
-//   - [Node.WaitReady] waits until the node has the data of its cluster, or has no seed that exists. Call
-//     it before you read.
-//   - [Node.Shutdown] leaves the cluster and stops the node.
+//   - [Start] creates a node from a [Config], such as the preset [LAN]. Set the node's name, its seeds, and
+//     the cluster's encryption key ([seal.LoadRing]).
+//   - [Node.WaitReady] waits until the node has copied the cluster's data. Call it before you read.
+//   - [Node.Shutdown] leaves the cluster gracefully and stops the node.
 //
-// To know the members:
+// To find the members:
 //
-//   - [Node.LiveMembers] lists those to send requests to.
-//   - [Node.Members] lists all, including those that are dead or have left.
-//   - [Node.HandleEvents] reports when they join, leave, are suspected, recover or die.
+//   - [Node.AvailableMembers] lists the members that you can send requests to.
+//   - [Node.LiveMembers] lists the members to place keys on. It keeps dead members while a partition is
+//     suspected, so that their keys do not move. Package ring builds a hash ring from this list.
+//   - [Node.Members] lists all members, including those that are dead or have left.
+//   - [Node.HandleEvents] reports when members join, leave, fail or recover.
 //
 // To publish something about a member, such as a port:
 //
-//   - [Node.SetMeta] sets a key of this node's metadata.
+//   - [Node.SetMeta] sets a key in this node's metadata.
 //   - [Node.MetaOf] returns the metadata of a member.
 //
 // To share keys and values that any member may change:
 //
 //   - [Node.Facts] returns the KV store, whose main methods are [view.Facts.Put], [view.Facts.Get],
 //     [view.Facts.Delete] and [view.Facts.Handle].
-//   - [view.Facts.Confirm] waits until all live members show a write.
-//   - [Node.WaitReplicated] waits until members and their disks have a write, and [Node.Sync] until this node's disk has it.
-//   - [Node.Freshness] says how old this node's copy may be.
+//   - [view.Facts.Confirm] waits until a write is visible on all live members.
+//   - [Node.WaitReplicated] waits until a write is durable on the disks of several members, and [Node.Sync]
+//     waits for this node's own disk.
+//   - [Node.Freshness] reports whether this node's data is stale, and how old it may be.
 //
 // To send messages:
 //
-//   - [Node.Broadcast] sends a message to all members, and [Node.Send] to one.
+//   - [Node.Broadcast] sends a message to all members, and [Node.Send] sends a message to a single member.
 //   - [Node.Handle] receives messages.
-//   - [Node.Query] asks members a question, and [Node.HandleQueries] answers it.
+//   - [Node.Query] sends a request and collects the replies, and [Node.HandleQueries] replies to requests.
+//
+// # Glossary
+//
+// The API uses a few words of its own:
+//
+//   - Facts, or shared facts, are the entries of the KV store.
+//   - An epoch is one run of a node, from its start to its stop. Each run has a larger number.
+//   - A dot is the unique ID of a write to the KV store.
+//   - A seed is the address of a member, through which a new node joins the cluster.
+//   - The initial sync is the copy of the cluster's data that a node receives when it joins. A node that has
+//     finished it is loaded. Ready means nearly the same, and [Node.Ready] has the exception.
+//   - The ring in [Config.Ring] is a key ring, which holds the cluster's ID and its encryption keys. It has
+//     nothing to do with the hash ring of package ring.
+//   - A goodbye is the announcement of a graceful leave.
+//   - A marker is a loss report, which a subscriber receives in place of lost messages or events.
 //
 // # The other methods
 //
-// Some offer the same in another form: [Node.Events], [Node.Messages] and [Node.Questions] return
-// sequences in place of calling a handler, and [AnyNode] has the forms that also run in the simulator.
-// Some help to find faults, such as [Node.Explain], [Node.Lag] and [Node.Stats]. [Node.Report] tells
-// the node how requests to a member went, and [Node.RTT] says which members are near.
+// Some methods offer the same features in another form. [Node.Events], [Node.Messages] and [Node.Questions]
+// return iterators instead of calling a handler, and [AnyNode] has the forms that also run in the simulator.
+// [Node.Explain], [Node.Lag] and [Node.Stats] help you to diagnose faults. [Node.Report] tells the node how
+// your requests to a member went, and [Node.RTT] estimates which members are near.
 //
-// Methods that exist for the agent or for package rotation say so in their first sentence. You can
-// skip them.
+// Methods that exist for the agent or for package rotation say so in their first sentence. You can skip them.
 //
-// # Metadata, facts or messages
+// # Metadata, KV store or messages
 //
-// Use metadata for what is true while its owner lives, such as the port of a service. Use facts for
-// what stays true without their writer, such as a setting. A member that joins later gets both.
-// Use messages for events. A member that missed a recent message gets it from others, but a member
-// that joins later does not.
+// Use metadata for what is true only while its owner runs, such as the port of a service. Use the KV store for
+// what must outlive its writer, such as a setting. A member that joins later receives both. Use messages for
+// one-time events. A member that has missed a recent message fetches it from another member, but a member that
+// joins later does not receive it.
 //
 // # Storage
 //
-// By default a node keeps everything in memory, and is a new member after a restart. With
-// [Config.DataDir] it keeps its identity, its peers and the facts on disk, and returns as the same
-// member. [Node.Sync] waits until the facts are on disk, and [Node.WaitReplicated] until other
-// members have a write. Metadata is not stored: the program sets it at each start ([Config.Meta]).
+// By default, a node keeps everything in memory, and is a new member after a restart. With [Config.DataDir], it
+// saves its identity, its peers and the KV store, and returns as the same member. Metadata is never saved, so
+// set it at each start ([Config.Meta]).
 //
 // # Consistency
 //
-// The views of different nodes agree eventually: on a quiet LAN within a second or two, and
-// usually within seconds after a partition has ended. Gossip gives no consensus, so there are no locks,
-// no leader election and no compare-and-swap ([ErrConsensus]).
+// The nodes are eventually consistent. They agree within a second or two on a quiet LAN, and usually within
+// seconds after a partition has ended. Gossip provides no consensus, so there are no locks, no leader election
+// and no compare-and-swap ([ErrConsensus]).
 //
 // # Security
 //
-// A node needs a ring ([seal.NewRing]), which holds the ID of the cluster and a shared key. The
-// key encrypts and authenticates all traffic. A node drops and counts traffic from another ring.
-// Without a ring Start returns an error, unless [Config.Insecure] is set.
+// The key in [Config.Ring] encrypts and authenticates all traffic. A node drops and counts traffic that was
+// encrypted with any other key. Without a key, Start returns an error, unless [Config.Insecure] is set.
 //
-// A node signs its record and its metadata with a key of its own ([Config.Identity]), so no
-// other member can forge them. Messages and queries are not signed: a signature for each would
-// cost more than all other work on it. So a member could change those that it forwards.
+// A node signs its member record and its metadata with its own private key ([Config.Identity]), so no other
+// member can forge them. Messages and queries are not signed, because a signature would cost more than all the
+// other work on a message. A member could therefore change the messages that it forwards.
 //
 // # Implementation
 //
-// Most types here are aliases of those in package view, which the simulator shares. The comment of
-// each alias repeats its fields and methods, and links to the methods. So "go doc hearsay.Facts" shows
-// a whole type. That command finds no single method of an alias, so ask it for "view.Facts.Put".
+// Package core is the protocol, a state machine without I/O. One goroutine drives it, and waits only for
+// [Config.Logger] and, for up to 20 ms, for [Config.Admit]. Reads of the member list and the KV store use
+// snapshots, and need neither that goroutine nor a lock. Each subscriber has its own queue. A slow subscriber
+// loses events and receives a marker in their place; it never blocks the node. Every drop is counted with its
+// reason ([Stats.Drops]).
 //
-// Package core is the protocol, a state machine without I/O. One goroutine drives it, and waits
-// only for [Config.Logger] and, up to 20 ms, for [Config.Admit]. Readers of members and facts use
-// snapshots, without that goroutine and without a lock. Each subscriber has its own queue. A slow
-// subscriber loses events and gets a marker in their place; it never blocks the node. Every drop
-// is counted with its reason ([Stats.Drops]).
+// This package cannot declare the types of package view itself, because the driver needs them too, and this
+// package imports the driver. Wrappers or interfaces in place of the aliases would break existing programs.
 //
-// The protocol measures time by the monotonic clock, from the start of the node. The wall clock
-// dates events and facts, and facts expire by it. On Linux the monotonic clock stops while the
-// machine is suspended. A node that wakes then continues where it was, and learns from the
-// others that it was missed.
+// The protocol measures time with the monotonic clock, from the start of the node. The wall clock provides the
+// timestamps of events and writes, and decides when values expire. On Linux, the monotonic clock stops while the
+// machine is suspended. A node that wakes up therefore continues where it stopped, and learns from the other
+// members that it was missed.
 package hearsay

@@ -104,7 +104,7 @@ var (
 	ErrFactsBusy = view.ErrFactsBusy
 	// ErrDot: this node has not made a write with this dot in its present epoch.
 	ErrDot = view.ErrDot
-	// ErrTTL: [Terms.TTL] is below 0.
+	// ErrTTL: [view.Terms.TTL] is below 0.
 	ErrTTL = view.ErrTTL
 	// ErrCounterRange: the sum of all that this node has counted would overflow an int64.
 	ErrCounterRange = view.ErrCounterRange

@@ -62,7 +62,8 @@ type (
 	//	// DeleteAnyway deletes a key even if this node knows of no value, since another member may have
 	//	// one that is still on its way here. So the Dot is never zero. Once WaitReplicated of the node
 	//	// has returned for all members, none of them has a value that was written before, by the clocks and
-	//	// to the millisecond. Errors are those of [Facts.Put].
+	//	// to the millisecond. Because it relies on timestamps, it can also remove a slightly later write from
+	//	// a node whose clock is behind. Errors are those of [Facts.Put].
 	//	func (f Facts) DeleteAnyway(ctx context.Context, key string) (Dot, error)
 	//
 	//	// DeleteBelow deletes all facts whose keys begin with start, and returns how many there were.
@@ -92,6 +93,9 @@ type (
 	//	// Put writes a value under a key. Keys are 1 to 512 bytes with the prefix, without
 	//	// the byte 0; values are up to 512 KiB of any bytes.
 	//	//
+	//	// Put never waits for the network, so you can call it in loops and event handlers. Call [Facts.Confirm] to wait until
+	//	// the write is visible on the other members.
+	//	//
 	//	// Errors: [ErrFactKey], [ErrFactValue], [ErrFactsFull], [ErrFactsBusy], [ErrLeft],
 	//	// [ErrClosed], and that of the context.
 	//	func (f Facts) Put(ctx context.Context, key, value string) (Dot, error)
@@ -99,7 +103,8 @@ type (
 	//	// PutAll writes facts one after another, much faster than as many calls of [Facts.Put]. It skips
 	//	// a write if the key already has the same value and flags, and neither of the two has a TTL or a
 	//	// lease. It skips nothing while the node is stale or misses members, since another member may then
-	//	// have another value.
+	//	// have another value. A skipped write does not override an earlier change that this node has not
+	//	// received yet. Use Put if that matters.
 	//	//
 	//	// PutAll stops at the first write that fails. taken is how many writes come before that one, and
 	//	// changed how many of these were new to this node. On [ErrFactsBusy] wait a little and continue with
@@ -229,7 +234,10 @@ type (
 	Dot = view.Dot
 	// Counter is a number that many nodes may change at the same time. No change is lost, and all
 	// nodes agree on the sum in the end. Each epoch of a node that counts has a part of its own, and
-	// the value is the sum of the parts. With [Terms.Lease] the parts of dead members are removed.
+	// the value is the sum of the parts. With [view.Terms.Lease] the parts of dead members are removed.
+	//
+	// The parts of former runs are never combined, because both sides of a partition could combine the same part, which
+	// would then count twice. A counter therefore takes more space with each run of a node that changes it.
 	//
 	// Add and Reset return a [Dot], with which the caller can wait until other members have the
 	// change, as after [view.Facts.Put]. It is zero if there was nothing to change.
@@ -337,8 +345,9 @@ const (
 	ChangeCurrent = view.ChangeCurrent
 )
 
-// Facts returns the shared facts whose keys begin with a prefix and a slash, or all of them if
-// the prefix is empty.
+// Facts returns the replicated KV store, limited to the keys below prefix. For example,
+// Facts("app").Put(ctx, "color", v) writes the key "app/color". An empty prefix selects the whole store.
+// Call [Node.WaitReady] before the first read.
 func (n *Node) Facts(prefix string) Facts { return view.FactsOf(driverOf(n).Facts(), prefix) }
 
 // ExportFacts is for programs that store the state of a node themselves, without [Config.DataDir].

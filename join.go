@@ -25,7 +25,8 @@ import (
 // ([ErrNoAnswer]), or is this node ([ErrSelf]).
 //
 // Each contact has ten seconds to answer, or less if the context ends. The lookup of a name has seven, or forty if the
-// deadline of the context is more than a minute away.
+// deadline of the context is more than a minute away. Unlike the join at the seeds, Join does not follow the referrals of a
+// busy contact.
 //
 // A ready node syncs from a contact that is of another cluster. Join waits up to 250 ms for that; use [Node.WaitReady] for the rest.
 // Within its own cluster it tries once to fetch the contact's shared facts, and both calls wait in the same way. It skips that if it

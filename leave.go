@@ -33,6 +33,9 @@ type LeaveReport struct {
 // at most. New KV writes and broadcasts fail with [ErrLeft] during this wait. If the time runs out, or the node is cut off
 // from its cluster or has not reached its seeds, the node leaves all the same and the error is [ErrUndelivered]. That does
 // not apply to writes that stay in [Config.DataDir], to a single node, or when all other members have left too.
+//
+// In a cluster of two, Leave also waits for a crashed peer that has not been declared dead yet. If most members have just
+// left and the rest are silent for 2 s, the node assumes that the whole cluster has stopped, and returns no error.
 func (n *Node) Leave(ctx context.Context) (LeaveReport, error) {
 	asked, acked, err := driverOf(n).Leave(ctx)
 	return LeaveReport{Asked: asked, Acked: acked}, wrap("leave", err)

@@ -53,11 +53,15 @@ func (n *Node) Loading(ctx context.Context) iter.Seq[error] {
 // cluster that meets a larger one, for as long as that answers.
 func (n *Node) Ready() error { return n.readiness(driverOf(n).Loading().Err) }
 
-// WaitReady waits until [Node.Ready] returns nil, and the node has the data of the members that it has joined by
-// [Node.Join]. Before that, members, their metadata and shared facts may be missing.
+// WaitReady blocks until the node has copied the member list, the metadata and the KV store from its cluster. Call
+// it before you read any of them, and before you serve clients. After [Node.Join], it also waits for the data of
+// the nodes that you have joined.
 //
-// The error is [ErrClosed], [ErrLeft], or that of the context together with the
-// reason why the node is not ready.
+// A new node without seeds starts a new cluster, and is ready immediately. A node whose seed names do not exist in
+// DNS is ready too, although it has no data; see [Node.Ready]. A new node whose seeds do not respond keeps waiting.
+// docs/reference/startup.md covers every case.
+//
+// The error is [ErrClosed], [ErrLeft], or that of the context together with the reason why the node is not ready.
 func (n *Node) WaitReady(ctx context.Context) error {
 	err := n.awaitData(ctx)
 	if err == nil {

@@ -124,7 +124,7 @@ func (n *Node) LookupID(id member.NodeID) (Member, bool) {
 // the last change, even if they have joined after the failure. To that end, a node stops holding a member as soon as it
 // learns that another node has dropped that member.
 //
-// [Node.Members] always lists what this node itself believes, and sets [Member.Held] for those
+// [Node.Members] always lists what this node itself believes, and sets [view.Member.Held] for those
 // that only Discovery keeps.
 type Discovery struct {
 	placed
@@ -132,18 +132,17 @@ type Discovery struct {
 	node *Node
 }
 
-// Discovery returns the members to talk to. It has the methods that package ring needs.
+// Discovery returns the members to place keys on. It has the methods that package ring needs.
 func (n *Node) Discovery() *Discovery {
 	d := &Discovery{node: n}
 	d.placed = placement.NewHook(d, driverOf(n))
 	return d
 }
 
-// Members returns the members to talk to, this node first. The slice is shared and must not be
-// changed.
+// Members returns [Node.LiveMembers], this node first. The slice is shared and must not be changed.
 func (d *Discovery) Members() []Member { return d.node.LiveMembers() }
 
-// LookupID returns a member by its ID; false if it is not one to talk to.
+// LookupID returns a member by its ID; false if [Discovery.Members] does not list it.
 func (d *Discovery) LookupID(id member.NodeID) (Member, bool) {
 	m, known := d.node.LookupID(id)
 	m, shown := m.Discovered()
@@ -154,7 +153,7 @@ func (d *Discovery) LookupID(id member.NodeID) (Member, bool) {
 }
 
 // MetaOf returns a copy of what a member publishes, or of what it published when it was last
-// heard of. It is nil if the member is not one to talk to.
+// heard of. It is nil if [Discovery.Members] does not list the member.
 func (d *Discovery) MetaOf(id member.NodeID) map[string][]byte {
 	if _, shown := d.LookupID(id); !shown { // the machine may already know of a death that the guard has not seen
 		return nil

@@ -37,7 +37,7 @@ const ContextMax = view.ContextMax
 // members get it, and people read it, so put nothing secret there.
 //
 // After a report of [Failing] the node probes the member at once, and asks some other members what their
-// applications see. If three doubt the member, it is degraded: see [Member.Degraded] and the
+// applications see. If three doubt the member, it is degraded: see [view.Member.Degraded] and the
 // event [Degraded]. It is not declared dead. A doubt ends with two good outcomes, or ten seconds
 // after the last bad one. If the member serves others well, and only this node badly,
 // [Node.Explain] says so.

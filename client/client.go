@@ -1,10 +1,39 @@
-// Package client talks to a hearsay agent over its HTTP interface. The command
-// line uses nothing else.
+// Package client is a Go client for the HTTP API of a hearsay agent. Use it if an agent runs on your program's
+// host. The hearsay command uses it too.
 //
-//	c, err := client.New("127.0.0.1:8500", client.Options{})
+//	c, err := client.New("", client.Options{}) // $HEARSAY_HTTP, or 127.0.0.1:8500
 //	members, err := c.Members(ctx)
 //
-// The types that it returns are in package client/api.
+// A [Client] has a method for nearly every endpoint, and package client/api has the types that they return. These
+// methods cover the usual tasks:
+//
+//   - [Client.Value], [Client.Pairs], [Client.Put], [Client.Delete] and [Client.Watch] access the KV store, whose
+//     entries the comments call shared facts.
+//   - [Client.Register] registers a service, and [Client.ReportCheck] renews a TTL check.
+//   - [Client.InstancesNow] lists the instances of a service. The list includes unhealthy instances, so check the
+//     Status of each instance.
+//   - [Client.Send] and [Client.Messages] send and receive messages.
+//
+// # Errors and warnings
+//
+// The client sets no timeouts, so pass each call a context with a deadline. [ReasonOf] tells you why the agent has
+// rejected a request. For example, it returns api.ReasonUnknownKey if a key does not exist. [Retryable] reports
+// whether a failed read is worth retrying.
+//
+// A write can succeed with a warning, for example if it has not reached every member yet. You see these warnings
+// only if you register a callback with [Client.OnProblem].
+//
+// # Watches
+//
+// A watch ends when the agent restarts, so run it in a loop. Every watch begins with the marker api.ChangeResync,
+// which is followed by all existing values. If you cache the values, clear your cache at this marker. Otherwise you
+// would keep the keys that were deleted while you were disconnected.
+//
+// # Tokens and TLS
+//
+// If the agent enforces ACLs, set [Options.Token]. Lists and watches leave out the keys that the token may not read,
+// without an error. Set [Options.CAFile] to verify the agent's certificate. If the agent requires a client
+// certificate, also set [Options.ClientCert].
 package client
 
 import (

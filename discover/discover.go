@@ -1,5 +1,5 @@
-// Package discover registers and finds services from a program that embeds a node: an address
-// for each instance, with its health, and news when that changes.
+// Package discover provides service discovery for a program that embeds a node. The program registers its own
+// service instances and reports their health, and finds the instances on all members:
 //
 //	services, err := discover.New(node)
 //	err = services.Register(discover.Service{Name: "web", Port: 8080})
@@ -7,8 +7,11 @@
 //		fmt.Println(i.Addr())
 //	}
 //
-// It uses the catalogue of the agent, so programs and agents of one cluster find each other's
-// services.
+// [Services.Find] reads from local memory, and [Services.Watch] reports each change. The package runs no health
+// checks. Call [Services.Report] when the health of an instance changes, or set [Service.TTL] and call it regularly.
+//
+// Programs and agents in the same cluster share one catalog, so they find each other's services. For gRPC clients,
+// the module discover/grpcdiscover provides a resolver.
 package discover
 
 import (
@@ -100,8 +103,9 @@ type Service struct {
 	TTL time.Duration
 }
 
-// Register registers an instance, and replaces one with the same ID. It is Healthy until Report
-// says otherwise. Others find it a moment later. The error says what is wrong with the service.
+// Register registers a service instance on this node. Other members find it a moment later. A new instance is
+// [Healthy]. Registering the same ID again replaces the instance, but keeps its health; call [Services.Report] to
+// change the health. The error says what is wrong with the service.
 func (s *Services) Register(service Service) error {
 	ttl := service.TTL
 	if ttl == 0 {

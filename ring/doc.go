@@ -1,9 +1,7 @@
-// Package ring places keys on the members of a cluster by consistent hashing, as Dynamo does.
-// Every node works out by itself which N members keep a key, from the members that it knows and
-// from their metadata. It also works out which members stand in for those that are suspect.
+// Package ring assigns keys to the members of a cluster by consistent hashing, as Dynamo does. Each node
+// computes the hash ring by itself, from its member list and the members' metadata.
 //
-// [Follow] keeps the ring of a node up to date. A [Ring] never changes; [Keeper.Ring] returns
-// the newest one:
+// [Follow] keeps a ring up to date for a node. A [Ring] is immutable, and [Keeper.Ring] returns the latest ring:
 //
 //	keeper, err := ring.Follow(ctx, node, ring.Options{})
 //	…
@@ -11,33 +9,43 @@
 //		…
 //	}
 //
-// Each member has [Options.Tokens] positions on a circle of 2^64, more or fewer by its weight. A
-// key belongs to the member with the first token at or after the key's own position. Its
-// preference list ([Ring.Replicas]) goes on round the circle and takes the first member of each
-// further zone, until there are N. If there are fewer zones than N, further members follow in
-// the order of the circle. Tokens depend only on the ID and the weight of a member. Therefore
+// [Ring.Owner] returns the first member for a key, and [Ring.Replicas] returns all members that should store
+// it. These members are the key's homes. When the ring changes, [Moves] tells you which keys to hand over.
 //
-//   - nodes that know the same members have the same ring;
-//   - when a member comes, goes or changes, keys move from it or to it, and never between two
-//     others;
-//   - a suspect keeps its keys. The preference list also names a stand-in, which is the member
-//     that would follow if the suspect were gone. Writes go to the stand-in meanwhile, with a
-//     hint (Dynamo section 4.6). If the suspect dies, the stand-in already has the keys.
+// # Placement
 //
-// A ring made from a node leaves out dead members. So in a partition each side soon has a ring
-// of its own, and makes new copies of all keys. A ring made from node.Discovery(), as Follow
-// does, holds the members on the other side for the first ten minutes of a partition. They are
-// suspects, with stand-ins, so their keys do not move. Only a member that a node has dropped before
-// it noticed the partition is not held, which happens mostly on the smaller side.
+// Each member has [Options.Tokens] positions on a circle of 2^64 points, or more or fewer according to its
+// weight. A key belongs to the member with the first token at or after the key's own position. The key's
+// preference list continues around the circle, and takes the first member of each further zone until it has
+// [Options.Replicas] members. If there are too few zones, further members follow in the order of the circle.
+// Tokens depend only on a member's ID and weight, which has these consequences:
 //
-// Membership is eventually consistent, and so are rings. A ring says where to look, and not who may write. Two nodes have
-// different rings for the moment that a rumor takes, and for as long as a partition lasts. On a healthy network, all nodes
-// name the same owners within 45 s of the last change. That includes nodes that start while dead members are held. There is
-// one exception: if a member is flapping, which means that it was declared dead several times within minutes, the other
-// nodes delay its return to their rings by one to sixteen minutes. The member is on its own ring meanwhile.
+//   - Nodes that know the same members have the same ring.
+//   - When a member joins, leaves or changes, keys move to or from that member, and never between two other
+//     members.
+//   - A suspect member keeps its keys. The preference list then also names a stand-in, which is the member
+//     that would follow if the suspect were gone. Send writes to the stand-in too, as in Dynamo's hinted
+//     handoff (section 4.6). If the suspect dies, the stand-in already has those writes.
 //
-// In Dynamo an operator decides who is on the ring. Here the failure detector does, and a member that was dropped stays off
-// the ring until it returns.
+// # Failures and partitions
+//
+// In Dynamo, an operator decides who is on the ring. Here the failure detector decides, and a member that was
+// dropped stays off the ring until it returns.
+//
+// If a ring dropped every dead member, each side of a partition would soon have its own ring, and would make
+// new copies of all keys. That happens to a [Keeper] that you make directly from a node. Follow uses the node's
+// LiveMembers instead, which holds the members on the other side for the first ten minutes of a partition. Held
+// members count as suspects and have stand-ins, so their keys do not move. A member is not held if the node had
+// dropped it before noticing the partition, which happens mostly on the smaller side.
+//
+// Membership is eventually consistent, and so are rings. A ring tells you where to look for a key, but not who
+// may write it. Two nodes have different rings while the news of a change spreads, and for as long as a partition
+// lasts. On a healthy network, all nodes name the same owners within 45 s of the last change. That includes nodes
+// that start while dead members are held.
+//
+// There is one exception. If a member is flapping, which means that it was declared dead several times within
+// minutes, the other nodes delay its return to their rings by one to sixteen minutes. The member is on its own
+// ring meanwhile.
 //
 // # Design
 //

@@ -1,9 +1,21 @@
-// Package seal makes the traffic of a cluster secret and authentic, and keeps clusters apart. It
-// handles opaque bytes, and knows nothing of messages.
+// Package seal encrypts and authenticates the traffic of a cluster, and keeps clusters apart.
 //
-// An [Identity] is the Ed25519 key of a node. A [Ring] has the ID of a cluster and one or more
-// keys that its members share. A [Box] seals and opens datagrams. [Streams] turns connections
-// into streams on which both sides have proven who they are.
+// Most programs need only one of two functions, whose result goes into the node's Config.Ring:
+//
+//   - [LoadRing] reads the cluster's encryption key from a directory that "hearsay init" has created.
+//   - [DevRing] derives a publicly known key from a name, for development and tests.
+//
+// A [Ring] is a key ring: it holds the ID of a cluster, and one or more encryption keys that all members share.
+// The primary key encrypts, and any key in the ring decrypts. To create a ring in Go, call [NewRing] once and save
+// the result with [WriteRing]. Package rotation replaces the key of a running cluster.
+//
+// An [Identity] is the private Ed25519 key of a single node. A node creates its identity by itself, and keeps it
+// in its data directory.
+//
+// The rest of this page describes the encryption formats, for security reviewers and for other implementations.
+// To seal means to encrypt and authenticate, and to open means to verify and decrypt. A [Box] seals and opens
+// datagrams, and [Streams] turns connections into streams on which both sides have proven who they are. Both
+// handle opaque bytes, and know nothing of messages.
 //
 // # Datagrams
 //

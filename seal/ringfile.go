@@ -52,9 +52,11 @@ func ReplaceRing(dir string, ring *Ring) error {
 	return nil
 }
 
-// LoadRing reads what [WriteRing] wrote. The error is [io/fs.ErrNotExist] when
-// there is no file, [ErrKeyFileMode] when strangers can read it, and [ErrKeyFile]
-// with the line at fault when its contents are damaged.
+// LoadRing reads the cluster's encryption key from a directory that "hearsay init" or [WriteRing] has created. Put
+// the result in the node's Config.Ring.
+//
+// The error is [io/fs.ErrNotExist] if there is no key file, [ErrKeyFileMode] if other users can read the file, and
+// [ErrKeyFile] with the faulty line if its contents are damaged.
 func LoadRing(dir string) (*Ring, error) { return loadKeyFile("ring", dir, RingFile, decodeRing) }
 
 func (r *Ring) encode() []byte {

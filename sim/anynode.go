@@ -180,7 +180,8 @@ func (n *Node) Ask(ctx context.Context, q Query, each func(Answer), done func())
 	return nil
 }
 
-// Shutdown leaves the cluster, and closes the node a second later, as time passes.
+// Shutdown leaves the cluster, and closes the node a second later, as time passes. Like [Node.Leave], it does
+// not wait for unsent data.
 func (n *Node) Shutdown(context.Context) error {
 	err := n.Leave()
 	if err == nil {

@@ -210,7 +210,8 @@ func (l *Lab) Start(i int, contacts ...int) *Node {
 }
 
 // Kill stops a node at once, without a goodbye. Its application handles no more events, and its
-// timers are cancelled.
+// timers are cancelled. By default this is like a power loss. With [Network.Refuse], the host refuses
+// connections, as after a process crash.
 func (l *Lab) Kill(i int) {
 	l.t.Helper()
 	l.check(i)
@@ -222,7 +223,8 @@ func (l *Lab) Kill(i int) {
 }
 
 // Restart kills a node, if it runs, and starts it: a new [Node] with the same
-// identity.
+// identity. The old Node can still be read. With [Options.KeepDisk], the new node keeps its KV data, unless
+// you have called [Lab.WipeDisk]. The contacts are its seeds, as for [Lab.Start].
 func (l *Lab) Restart(i int, contacts ...int) *Node {
 	l.t.Helper()
 	l.Kill(i)

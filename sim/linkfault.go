@@ -33,10 +33,10 @@ type TCPFault uint8
 const (
 	// TCPRefused resets open connections and refuses new ones, as if no process listened.
 	TCPRefused TCPFault = iota + 1
-	// TCPDropped drops all segments. Open connections hang, and new ones time out.
+	// TCPDropped drops all segments. Open connections hang, and new ones time out after 5 s.
 	TCPDropped
 	// TCPStalled is a proxy whose target is dead. It accepts new connections and delivers nothing, so
-	// their handshakes time out. Connections from before it go on.
+	// their handshakes time out after 5 s. Connections from before it go on.
 	TCPStalled
 )
 

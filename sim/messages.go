@@ -162,7 +162,7 @@ func (n *Node) Handle(ctx context.Context, topic string, f func(context.Context,
 
 // Messages returns the messages that were delivered to this node since its start, or since the last
 // call of Messages, in order. If more than 4,096 wait, a marker stands for the newest,
-// [Message.Lagged].
+// [view.Message.Lagged].
 func (n *Node) Messages() []Message {
 	return n.messages.take(func(lost int, _ *Message) Message { return Message{Lagged: lost} })
 }

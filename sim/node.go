@@ -97,6 +97,8 @@ type LeaveReport struct {
 // Leave says goodbye: a few members are told directly, again and again until they confirm, and the
 // rest by gossip, while time passes; see [Node.LeaveReport]. After it the node only answers others,
 // and should be closed. Leaving again does nothing. Errors: [ErrClosed], [ErrPaused].
+//
+// Unlike a real node, a simulated node does not wait for unsent data, and never returns ErrUndelivered.
 func (n *Node) Leave() error {
 	if err := n.usable(); err != nil {
 		return fmt.Errorf("leave: %w", err)

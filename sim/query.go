@@ -128,7 +128,7 @@ func (n *Node) HandleQueries(ctx context.Context, topic string, f func(context.C
 
 // Questions returns the questions that this node got since its start, or since the last call of
 // Questions, in order. [Node.Answer] answers them. If more than 4,096 wait, a marker stands for the
-// newest, [Question.Lagged].
+// newest, [view.Question.Lagged].
 func (n *Node) Questions() []Question {
 	return n.questions.take(func(lost int, _ *Question) Question { return Question{Lagged: lost} })
 }

@@ -11,6 +11,8 @@ import (
 // WaitReady lets time pass until the node has the members, metadata and shared facts of its cluster, or is
 // the first of it, as WaitReady of a real node does. Errors are those of [Node.WaitJoined], together with the reason
 // why the node is not ready.
+//
+// If all nodes were killed and one stays down, the restarted nodes wait 30 s of virtual time for it, as real nodes do.
 func (n *Node) WaitReady(ctx context.Context) error {
 	if !n.followsSync {
 		if err := n.writable(ctx); err != nil {

@@ -1,19 +1,22 @@
-// Package typed stores values of a Go type in shared facts and in metadata, as JSON unless a [Codec]
-// is given. It works on real and simulated nodes.
+// Package typed stores Go values in the KV store and in metadata. It encodes them as JSON, unless you provide a
+// [Codec]. It works on both real and simulated nodes.
 //
 //	rules := typed.NewFacts[Rule](node.Facts("rules"))
 //	_, err := rules.Put(ctx, "search", Rule{PerMinute: 100})
 //	rule, found, err := rules.Get("search")
 //
-// # Values that do not decode
+// [NewFacts] wraps the KV store below a prefix, and [NewMeta] wraps one key of every member's metadata.
 //
-// Any member may write any bytes under a key: an operator, or another version of the program. A value
-// that does not decode is never skipped, and never passed off as the zero value. The reader gets an
-// error that wraps [ErrDecode] for that key alone, and the bytes stay in the cluster as they are. So
-// the application decides what to do. Most keep the last good value and log the error.
+// # Values that cannot be decoded
 //
-// JSON is read by encoding/json: unknown fields are ignored and missing ones are zero, so a type may
-// gain fields in a rolling upgrade. The value null decodes only into a type that can be nil.
+// An operator or another version of your program can write arbitrary bytes under any key. A value that cannot be
+// decoded is never skipped, and never returned as if it were the zero value. Instead, reading that key returns an
+// error that wraps [ErrDecode]. Other keys are unaffected, and the bytes stay in the cluster, so your program can
+// decide what to do. Most programs log the error and keep the last good value.
+//
+// JSON is decoded by encoding/json, which ignores unknown fields and leaves missing fields at zero. You can
+// therefore add fields to a type during a rolling upgrade. The value null can be decoded only into a type that can
+// be nil.
 package typed
 
 import (

@@ -18,6 +18,9 @@ import (
 // nodes agree on the sum in the end. Each epoch of a node that counts has a part of its own, and
 // the value is the sum of the parts. With [Terms.Lease] the parts of dead members are removed.
 //
+// The parts of former runs are never combined, because both sides of a partition could combine the same part, which
+// would then count twice. A counter therefore takes more space with each run of a node that changes it.
+//
 // Add and Reset return a [Dot], with which the caller can wait until other members have the
 // change, as after [Facts.Put]. It is zero if there was nothing to change.
 type Counter struct {

@@ -162,6 +162,9 @@ func (f Facts) All() iter.Seq[Fact] {
 // Put writes a value under a key. Keys are 1 to 512 bytes with the prefix, without
 // the byte 0; values are up to 512 KiB of any bytes.
 //
+// Put never waits for the network, so you can call it in loops and event handlers. Call [Facts.Confirm] to wait until
+// the write is visible on the other members.
+//
 // Errors: [ErrFactKey], [ErrFactValue], [ErrFactsFull], [ErrFactsBusy], [ErrLeft],
 // [ErrClosed], and that of the context.
 func (f Facts) Put(ctx context.Context, key, value string) (Dot, error) {
@@ -181,7 +184,8 @@ func (f Facts) Delete(ctx context.Context, key string) (Dot, error) {
 // DeleteAnyway deletes a key even if this node knows of no value, since another member may have
 // one that is still on its way here. So the Dot is never zero. Once WaitReplicated of the node
 // has returned for all members, none of them has a value that was written before, by the clocks and
-// to the millisecond. Errors are those of [Facts.Put].
+// to the millisecond. Because it relies on timestamps, it can also remove a slightly later write from
+// a node whose clock is behind. Errors are those of [Facts.Put].
 func (f Facts) DeleteAnyway(ctx context.Context, key string) (Dot, error) {
 	return f.erase(ctx, key, core.Erase{Key: f.stored(key), Anyway: true})
 }

@@ -22,7 +22,8 @@ const putBatch = 64
 // PutAll writes facts one after another, much faster than as many calls of [Facts.Put]. It skips
 // a write if the key already has the same value and flags, and neither of the two has a TTL or a
 // lease. It skips nothing while the node is stale or misses members, since another member may then
-// have another value.
+// have another value. A skipped write does not override an earlier change that this node has not
+// received yet. Use Put if that matters.
 //
 // PutAll stops at the first write that fails. taken is how many writes come before that one, and
 // changed how many of these were new to this node. On [ErrFactsBusy] wait a little and continue with
