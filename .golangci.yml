@@ -248,6 +248,8 @@ linters:
       - {linters: [forbidigo], path: "_test\\.go$"}
       # a deferred Close follows reads, or repeats a Close that was checked
       - {linters: [errcheck], source: "^\\s*defer .*\\.Close\\(\\)"}
+      # an example defers Shutdown as a program does
+      - {linters: [errcheck], path: "example.*_test\\.go$", source: "^\\s*defer .*\\.(Shutdown|RemoveAll)\\("}
       # at the end of a test nobody acts on a refused Close
       - {linters: [errcheck], path: "_test\\.go$", source: "\\.Close\\(\\)"}
 

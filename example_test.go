@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"log/slog"
+	"os"
 	"slices"
 	"time"
 
@@ -13,376 +13,310 @@ import (
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
-// startLocal starts a node on a free port of this machine.
-func startLocal(ctx context.Context, name string, ring *seal.Ring, seeds ...string) *hearsay.Node {
-	cfg := hearsay.Local()
-	cfg.Name, cfg.Ring, cfg.Seeds = name, ring, seeds
-	cfg.Logger = slog.New(slog.DiscardHandler)
-	n, err := hearsay.Start(ctx, cfg)
+// A node that joins has the cluster's data when WaitReady returns.
+func ExampleNode_WaitReady() {
+	ctx := context.Background()
+	alice, err := hearsay.Start(ctx, hearsay.Config{Name: "alice", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev")})
 	if err != nil {
 		log.Fatal(err)
 	}
-	return n
-}
-
-// Two nodes find each other, and one learns what the other publishes.
-func Example() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	ring := seal.DevRing("example") // in production: seal.NewRing, once for all nodes
-
-	alice := startLocal(ctx, "alice", ring)
-	defer alice.Close()
-	events := alice.Events(ctx)
-
-	bob := startLocal(ctx, "bob", ring, alice.Self().Addr.String())
-	defer bob.Close()
-	if err := bob.Meta().Set(ctx, "zone", []byte("eu-1")); err != nil {
-		log.Fatal(err)
-	}
-
-	for e := range events {
-		switch e.Kind {
-		case hearsay.Joined:
-			fmt.Println(e.Member.Name, "joined,", len(alice.Members()), "members")
-		case hearsay.MetaSet:
-			fmt.Printf("%s: %s = %s\n", e.Member.Name, e.Key, e.Value)
-			return
-		}
-	}
-	// Output:
-	// bob joined, 2 members
-	// bob: zone = eu-1
-}
-
-// A goodbye is confirmed by the members that were told.
-func ExampleNode_Leave() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	ring := seal.DevRing("example")
-	alice, bob := startLocal(ctx, "alice", ring), startLocal(ctx, "bob", ring)
-	defer alice.Close()
-	defer bob.Close()
-
-	contacts, err := bob.Join(ctx, alice.Self().Addr.String())
-	fmt.Println("joined", contacts, err)
-	events := alice.Events(ctx)
-	report, err := bob.Leave(ctx)
-	fmt.Println("left", report.Acked, "of", report.Asked, err)
-	for e := range events {
-		if e.Kind == hearsay.Left {
-			fmt.Println(e.Member.Name, "is", e.Member.State)
-			break
-		}
-	}
-	// Output:
-	// joined 1 <nil>
-	// left 1 of 1 <nil>
-	// bob is left
-}
-
-// A node that cannot join says why.
-func ExampleNode_Join() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	alice := startLocal(ctx, "alice", seal.DevRing("production"))
-	defer alice.Close()
-	bob := startLocal(ctx, "bob", seal.DevRing("staging"))
-	defer bob.Close()
-
-	_, err := bob.Join(ctx, alice.Self().Addr.String())
-	reason, _ := seal.ReasonOf(err)
-	fmt.Println(reason)
-	// Output:
-	// wrong_cluster
-}
-
-// pair starts two nodes that know each other.
-func pair(ctx context.Context) (alice, bob *hearsay.Node) {
-	ring := seal.DevRing("example")
-	alice, bob = startLocal(ctx, "alice", ring), startLocal(ctx, "bob", ring)
-	if _, err := bob.Join(ctx, alice.Self().Addr.String()); err != nil {
-		log.Fatal(err)
-	}
-	return alice, bob
-}
-
-// A message reaches everybody, and the receipt says so.
-func ExampleNode_Broadcast() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	alice, bob := pair(ctx)
-	defer alice.Close()
-	defer bob.Close()
-
-	messages := alice.Messages(ctx, "deploy") // before the first is sent
-	receipt, err := bob.Broadcast(ctx, hearsay.Message{Topic: "deploy", Payload: []byte("v1.2.3")})
-	if err != nil {
-		log.Fatal(err)
-	}
-	for m := range messages {
-		fmt.Printf("%s: %s %s\n", m.OriginName, m.Topic, m.Payload)
-		break
-	}
-	progress, err := receipt.Wait(ctx)
-	fmt.Println("reached", progress.Reached, "of", progress.Live, err)
-	// Output:
-	// bob: deploy v1.2.3
-	// reached 2 of 2 <nil>
-}
-
-// A query is answered by those it is for.
-func ExampleNode_Query() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	alice, bob := pair(ctx)
-	defer alice.Close()
-	defer bob.Close()
-
-	bob.HandleQueries(ctx, "uptime", func(_ context.Context, q hearsay.Question) ([]byte, error) {
-		return []byte("three days"), nil
-	})
-	answers, err := alice.Query(ctx, hearsay.Query{
-		Topic: "uptime", Filter: hearsay.Filter{Names: []string{"b*"}}, Timeout: 10 * time.Second,
-	})
-	if err != nil {
-		log.Fatal(err)
-	}
-	for a := range answers.All() {
-		fmt.Printf("%s: %s\n", a.Name, a.Payload)
-		break // without it the loop waits for others until the timeout
-	}
-	// Output:
-	// bob: three days
-}
-
-// What one node writes all hold, and any may change.
-func ExampleNode_Facts() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	ring := seal.DevRing("example")
-	alice := startLocal(ctx, "alice", ring)
-	defer alice.Close()
-	bob := startLocal(ctx, "bob", ring, alice.Self().Addr.String())
-	defer bob.Close()
-
+	defer alice.Shutdown(ctx)
 	if _, err := alice.Facts("config").Put(ctx, "mode", "dark"); err != nil {
 		log.Fatal(err)
 	}
-	for c := range bob.Facts("config").Watch(ctx, "mode") {
-		if c.Kind == hearsay.ChangeSet {
-			fmt.Println(c.Fact.Key, "is", c.Fact.Value)
-			break
-		}
+
+	bob, err := hearsay.Start(ctx, hearsay.Config{
+		Name: "bob", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev"),
+		Seeds: []string{alice.Self().Addr.String()},
+	})
+	if err != nil {
+		log.Fatal(err)
 	}
-	// Output: mode is dark
+	defer bob.Shutdown(ctx)
+	if err := bob.WaitReady(ctx); err != nil {
+		log.Fatal(err)
+	}
+	mode, found := bob.Facts("config").Get("mode")
+	fmt.Println(mode.Value, found)
+	// Output: dark true
 }
 
-// Many nodes count, and nobody's count is lost.
-func ExampleCounter() {
+// Shutdown works after the program's context has ended. Its error tells you whether data may be lost.
+func ExampleNode_Shutdown() {
+	ctx, stop := context.WithCancel(context.Background())
+	node, err := hearsay.Start(ctx, hearsay.Config{Name: "alice", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev")})
+	if err != nil {
+		log.Fatal(err)
+	}
+	stop() // as a signal would do
+
+	switch err := node.Shutdown(ctx); {
+	case errors.Is(err, hearsay.ErrUndelivered):
+		fmt.Println("the last writes or broadcasts may be lost")
+	case err != nil:
+		fmt.Println(err)
+	default:
+		fmt.Println("stopped")
+	}
+	// Output: stopped
+}
+
+// Calling Leave before Shutdown gives the node more time to deliver its unsent data.
+func ExampleNode_Leave() {
 	ctx := context.Background()
-	n := startLocal(ctx, "alice", seal.DevRing("example"))
-	defer n.Close()
-	hits := n.Facts("web").Counter("hits")
-	for range 3 {
-		if _, err := hits.Add(ctx, 2); err != nil {
-			log.Fatal(err)
-		}
+	alice, err := hearsay.Start(ctx, hearsay.Config{Name: "alice", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev")})
+	if err != nil {
+		log.Fatal(err)
 	}
-	fmt.Println(hits.Value())
-	// Output: 6
-}
+	defer alice.Shutdown(ctx)
+	bob, err := hearsay.Start(ctx, hearsay.Config{
+		Name: "bob", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev"),
+		Seeds: []string{alice.Self().Addr.String()},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer bob.Shutdown(ctx)
+	if err := bob.WaitReady(ctx); err != nil {
+		log.Fatal(err)
+	}
 
-// A message to one member costs the others nothing.
-func ExampleNode_Send() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	patient, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	alice, bob := pair(ctx)
-	defer alice.Close()
-	defer bob.Close()
-
-	messages := alice.Messages(ctx, "handover")
-	if err := bob.Send(ctx, alice.Self().ID, "handover", []byte("shard 7")); err != nil {
-		log.Fatal(err) // alice does not have it, or nobody knows
-	}
-	for m := range messages {
-		fmt.Printf("%s hands over %s, to this node alone: %t\n", m.OriginName, m.Payload, m.Direct)
-		break
-	}
-	// Output:
-	// bob hands over shard 7, to this node alone: true
+	report, err := bob.Leave(patient)
+	fmt.Println(report.Acked, "of", report.Asked, "members confirmed the leave:", err)
+	// Output: 1 of 1 members confirmed the leave: <nil>
 }
 
-// A rule admits members by what they publish. Others learn why they are refused.
+// If a node cannot join, the error says why. Here the two nodes have different encryption keys.
+func ExampleNode_Join() {
+	ctx := context.Background()
+	alice, err := hearsay.Start(ctx, hearsay.Config{Name: "alice", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev")})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer alice.Shutdown(ctx)
+	bob, err := hearsay.Start(ctx, hearsay.Config{Name: "bob", Bind: "127.0.0.1:0", Ring: seal.DevRing("staging")})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer bob.Shutdown(ctx)
+
+	_, err = bob.Join(ctx, alice.Self().Addr.String())
+	reason, _ := seal.ReasonOf(err)
+	fmt.Println(reason)
+	// Output: wrong_cluster
+}
+
+// Only nodes that publish the role "db" may join.
 func ExampleConfig_admit() {
-	start := func(name, role string, seeds ...string) *hearsay.Node {
-		cfg := hearsay.Local()
-		cfg.Name, cfg.Ring, cfg.Seeds = name, seal.DevRing("example"), seeds
-		cfg.Logger = slog.New(slog.DiscardHandler)
-		cfg.Meta = map[string][]byte{"role": []byte(role)}
-		cfg.Admit = func(c hearsay.Candidate) error {
-			if role := string(c.Meta["role"]); role != "db" {
-				return fmt.Errorf("a %s is no database", role)
-			}
-			return nil
+	ctx := context.Background()
+	onlyDatabases := func(c hearsay.Candidate) error {
+		if string(c.Meta["role"]) != "db" {
+			return errors.New("not a database")
 		}
-		node, err := hearsay.Start(context.Background(), cfg)
-		if err != nil {
-			log.Fatal(err)
-		}
-		return node
+		return nil
 	}
-	db := start("db-1", "db")
-	defer db.Close()
-	cache := start("cache-1", "cache")
-	defer cache.Close()
-
-	_, err := cache.Join(context.Background(), db.Self().Addr.String())
-	fmt.Println(errors.Is(err, hearsay.ErrNotAdmitted), len(db.Members()))
-	// Output: true 1
-}
-
-// Messages come in a loop, until the context ends or the node is closed.
-func ExampleNode_Messages() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	alice, bob := pair(ctx)
-	defer alice.Close()
-	defer bob.Close()
-
-	messages := alice.Messages(ctx, "chat") // a subscription to one topic, from now on
-	if _, err := bob.Broadcast(ctx, hearsay.Message{Topic: "chat", Payload: []byte("hello")}); err != nil {
+	db, err := hearsay.Start(ctx, hearsay.Config{
+		Name: "db-1", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev"),
+		Meta: map[string][]byte{"role": []byte("db")}, Admit: onlyDatabases,
+	})
+	if err != nil {
 		log.Fatal(err)
 	}
-	for m := range messages {
-		fmt.Printf("%s says %s\n", m.OriginName, m.Payload)
-		break
+	defer db.Shutdown(ctx)
+	cache, err := hearsay.Start(ctx, hearsay.Config{Name: "cache-1", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev")})
+	if err != nil {
+		log.Fatal(err)
 	}
-	// Output: bob says hello
+	defer cache.Shutdown(ctx)
+
+	_, err = cache.Join(ctx, db.Self().Addr.String())
+	fmt.Println(errors.Is(err, hearsay.ErrNotAdmitted))
+	// Output: true
 }
 
-// Events tell who joins and who is gone.
-func ExampleNode_Events() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	ring := seal.DevRing("example")
-	alice := startLocal(ctx, "alice", ring)
-	defer alice.Close()
-	events := alice.Events(ctx) // from now on; alice.Members() has all that came before
+// Choose the targets of requests from AvailableMembers, and read their ports from their metadata.
+func ExampleNode_AvailableMembers() {
+	ctx := context.Background()
+	alice, err := hearsay.Start(ctx, hearsay.Config{
+		Name: "alice", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev"),
+		Meta: map[string][]byte{"port": []byte("8080")},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer alice.Shutdown(ctx)
+	bob, err := hearsay.Start(ctx, hearsay.Config{
+		Name: "bob", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev"),
+		Seeds: []string{alice.Self().Addr.String()},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer bob.Shutdown(ctx)
+	if err := bob.WaitReady(ctx); err != nil {
+		log.Fatal(err)
+	}
 
-	bob := startLocal(ctx, "bob", ring, alice.Self().Addr.String())
-	defer bob.Close()
-	for e := range events {
-		fmt.Println(e.Kind, e.Member.Name)
-		if e.Kind == hearsay.Left {
-			break
+	for _, m := range bob.AvailableMembers() {
+		if !m.Self {
+			fmt.Printf("%s serves on port %s\n", m.Name, bob.MetaOf(m.ID)["port"])
 		}
-		if _, err := bob.Leave(ctx); err != nil {
-			log.Fatal(err)
-		}
+	}
+	// Output: alice serves on port 8080
+}
+
+// Place shards on LiveMembers, so that they do not move during a partition. Package ring does this with consistent
+// hashing, which also moves fewer shards when a member joins.
+func ExampleNode_LiveMembers() {
+	ctx := context.Background()
+	alice, err := hearsay.Start(ctx, hearsay.Config{Name: "alice", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev")})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer alice.Shutdown(ctx)
+	bob, err := hearsay.Start(ctx, hearsay.Config{
+		Name: "bob", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev"),
+		Seeds: []string{alice.Self().Addr.String()},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer bob.Shutdown(ctx)
+	if err := bob.WaitReady(ctx); err != nil {
+		log.Fatal(err)
+	}
+
+	var owners []string
+	for _, m := range bob.LiveMembers() {
+		owners = append(owners, m.Name)
+	}
+	slices.Sort(owners) // each node lists the members in a different order
+	for shard := range 3 {
+		fmt.Println("shard", shard, "is on", owners[shard%len(owners)])
 	}
 	// Output:
-	// joined bob
-	// left bob
+	// shard 0 is on alice
+	// shard 1 is on bob
+	// shard 2 is on alice
 }
 
-// Each node publishes its own metadata, and reads that of all others.
-func ExampleNode_Meta() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	alice, bob := pair(ctx)
-	defer alice.Close()
-	defer bob.Close()
-
-	events := alice.Events(ctx)
-	if err := bob.Meta().Set(ctx, "version", []byte("1.2.3")); err != nil {
+// Alice learns that Bob has joined, and then that he has left.
+func ExampleNode_HandleEvents() {
+	ctx := context.Background()
+	alice, err := hearsay.Start(ctx, hearsay.Config{Name: "alice", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev")})
+	if err != nil {
 		log.Fatal(err)
 	}
-	for e := range events {
-		if e.Kind == hearsay.MetaSet {
-			fmt.Printf("%s runs %s\n", e.Member.Name, alice.MetaOf(e.Member.ID)["version"])
-			break
+	defer alice.Shutdown(ctx)
+	news := make(chan string, 16)
+	alice.HandleEvents(ctx, func(_ context.Context, e hearsay.Event) {
+		switch e.Kind {
+		case hearsay.Joined, hearsay.Recovered:
+			news <- e.Member.Name + " is up"
+		case hearsay.Died, hearsay.Left:
+			news <- e.Member.Name + " is down"
+		case hearsay.Resync:
+			news <- "events were lost, so read AvailableMembers again"
 		}
+	})
+
+	bob, err := hearsay.Start(ctx, hearsay.Config{
+		Name: "bob", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev"),
+		Seeds: []string{alice.Self().Addr.String()},
+	})
+	if err != nil {
+		log.Fatal(err)
 	}
+	if err := bob.WaitReady(ctx); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(<-news)
+	if err := bob.Shutdown(ctx); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(<-news)
+	// Output:
+	// bob is up
+	// bob is down
+}
+
+// Each node publishes its own metadata, and the other members receive an event for each change.
+func ExampleNode_SetMeta() {
+	ctx := context.Background()
+	alice, err := hearsay.Start(ctx, hearsay.Config{Name: "alice", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev")})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer alice.Shutdown(ctx)
+	versions := make(chan string, 16)
+	alice.HandleEvents(ctx, func(_ context.Context, e hearsay.Event) {
+		if e.Kind == hearsay.MetaSet && e.Key == "version" {
+			versions <- e.Member.Name + " runs " + string(e.Value)
+		}
+	})
+
+	bob, err := hearsay.Start(ctx, hearsay.Config{
+		Name: "bob", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev"),
+		Seeds: []string{alice.Self().Addr.String()},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer bob.Shutdown(ctx)
+	if err := bob.WaitReady(ctx); err != nil {
+		log.Fatal(err)
+	}
+	if err := bob.SetMeta(ctx, "version", []byte("1.2.3")); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(<-versions)
 	// Output: bob runs 1.2.3
 }
 
-// Discovery has the members to send requests to.
-func ExampleNode_Discovery() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	alice, bob := pair(ctx)
-	defer alice.Close()
-	defer bob.Close()
-
-	for _, m := range bob.Discovery().Members() {
-		if !m.Self {
-			fmt.Println("ask", m.Name)
-		}
-	}
-	// Output: ask alice
-}
-
-// A watch shows the present facts first, and then their changes.
-func ExampleFacts_watch() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	n := startLocal(ctx, "alice", seal.DevRing("example"))
-	defer n.Close()
-	limits := n.Facts("limits")
-	if _, err := limits.Put(ctx, "upload", "10 MB"); err != nil {
-		log.Fatal(err)
-	}
-
-	for c := range limits.Watch(ctx, "") {
-		switch c.Kind {
-		case hearsay.ChangeSet:
-			fmt.Println(c.Fact.Key, "is", c.Fact.Value)
-		case hearsay.ChangeDeleted:
-			fmt.Println(c.Fact.Key, "is deleted")
-			return
-		case hearsay.ChangeCurrent: // all present facts have come
-			if _, err := limits.Delete(ctx, "upload"); err != nil {
-				log.Fatal(err)
-			}
-		}
-	}
-	// Output:
-	// upload is 10 MB
-	// upload is deleted
-}
-
-// Many nodes may add to a set and remove from it.
-func ExampleSet() {
+// The prefix is part of each key. Package view has more examples for the KV store.
+func ExampleNode_Facts() {
 	ctx := context.Background()
-	n := startLocal(ctx, "alice", seal.DevRing("example"))
-	defer n.Close()
-
-	blocked := n.Facts("mail").Set("blocked")
-	for _, sender := range []string{"mallory", "trudy"} {
-		if _, err := blocked.Add(ctx, sender); err != nil {
-			log.Fatal(err)
-		}
-	}
-	if _, err := blocked.Remove(ctx, "trudy"); err != nil {
+	node, err := hearsay.Start(ctx, hearsay.Config{Name: "alice", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev")})
+	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println(slices.Collect(blocked.All()))
-	// Output: [mallory]
+	defer node.Shutdown(ctx)
+
+	if _, err := node.Facts("app").Put(ctx, "color", "blue"); err != nil {
+		log.Fatal(err)
+	}
+	for fact := range node.Facts("").All() {
+		fmt.Println(fact.Key, "=", fact.Value)
+	}
+	// Output: app/color = blue
 }
 
-// A register shows when two nodes have written at the same time: it then has two values.
-func ExampleRegister() {
+// WaitReplicated waits until a write is durable. A real cluster would ask for two or three copies.
+func ExampleNode_WaitReplicated() {
 	ctx := context.Background()
-	n := startLocal(ctx, "alice", seal.DevRing("example"))
-	defer n.Close()
-
-	owner := n.Facts("shards").Register("7")
-	if _, err := owner.Put(ctx, "alice"); err != nil {
+	dir, err := os.MkdirTemp("", "data")
+	if err != nil {
 		log.Fatal(err)
 	}
-	for _, v := range owner.Values() {
-		fmt.Println("shard 7 belongs to", v.Value)
+	defer os.RemoveAll(dir)
+	node, err := hearsay.Start(ctx, hearsay.Config{
+		Name: "alice", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev"),
+		DataDir: dir,
+	})
+	if err != nil {
+		log.Fatal(err)
 	}
-	// Output: shard 7 belongs to alice
+	defer node.Shutdown(ctx)
+
+	dot, err := node.Facts("orders").Put(ctx, "17", "paid")
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := node.WaitReplicated(ctx, dot, 1); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("disks that have the write:", node.Saved(dot))
+	// Output: disks that have the write: 1
 }

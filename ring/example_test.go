@@ -2,6 +2,7 @@ package ring_test
 
 import (
 	"fmt"
+	"log"
 
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/ring"
@@ -47,4 +48,30 @@ func ExampleRing_Replicas() {
 	// cat in the south
 	// ann in the north
 	// eve in the west, for dan
+}
+
+// When Bob joins, Ann finds the keys that she must hand over to him. In a program, before and after are the
+// arguments of the function that you pass to Follow.
+func ExampleMoves() {
+	ann := ring.Member{ID: member.NodeID{1}, State: member.Alive}
+	bob := ring.Member{ID: member.NodeID{2}, State: member.Alive}
+	before, err := ring.New(ring.Options{Replicas: 1}, []ring.Member{ann})
+	if err != nil {
+		log.Fatal(err)
+	}
+	after := before.With([]ring.Member{ann, bob})
+
+	_, lost := ring.Moves(before, after, ann.ID)
+	for _, key := range []string{"cart-1", "cart-2", "cart-3", "cart-4"} {
+		if lost.Contains([]byte(key)) {
+			fmt.Println("hand over", key)
+		} else {
+			fmt.Println("keep", key)
+		}
+	}
+	// Output:
+	// keep cart-1
+	// keep cart-2
+	// keep cart-3
+	// hand over cart-4
 }

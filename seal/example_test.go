@@ -3,6 +3,7 @@ package seal_test
 import (
 	"crypto/rand"
 	"fmt"
+	"log"
 	"net/netip"
 	"os"
 
@@ -76,4 +77,28 @@ func ExampleReplaceRing() {
 	// 2 true <nil>
 	// 2 false <nil>
 	// 1 false <nil>
+}
+
+// A program loads the key from the directory that "hearsay init --dir secret" has created. This example creates
+// the key itself.
+func ExampleLoadRing() {
+	dir, err := os.MkdirTemp("", "secret")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	created, err := seal.NewRing(rand.Reader)
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := seal.WriteRing(dir, created); err != nil {
+		log.Fatal(err)
+	}
+
+	keys, err := seal.LoadRing(dir) // the value for hearsay.Config.Ring
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(keys.Primary() == created.Primary())
+	// Output: true
 }

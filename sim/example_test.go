@@ -3,8 +3,10 @@ package sim_test
 import (
 	"context"
 	"fmt"
+	"log"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
@@ -38,4 +40,29 @@ func Example() {
 	// Output:
 	// apart: true
 	// n9 hears: colour of n0 is red
+}
+
+// The application takes a hearsay.AnyNode, so the same function also runs on a real node. OnStart runs it again
+// after a restart.
+func ExampleLab_OnStart() {
+	ctx := context.Background()
+	app := func(node hearsay.AnyNode) {
+		node.Handle(ctx, "deploy", func(_ context.Context, m hearsay.Message) {
+			if m.Missed == 0 && m.Lagged == 0 {
+				fmt.Printf("%s deploys %s\n", node.Self().Name, m.Payload)
+			}
+		})
+	}
+	lab := sim.New(nil, sim.Options{Nodes: 2, Seed: 1}) // in a test: sim.New(t, ...)
+	lab.OnStart(func(n *sim.Node) { app(n) })
+
+	lab.Restart(1)
+	lab.Advance(10 * time.Second)
+	if err := lab.Node(0).Publish(ctx, hearsay.Message{Topic: "deploy", Payload: []byte("v2")}); err != nil {
+		log.Fatal(err)
+	}
+	lab.Advance(time.Second)
+	// Output:
+	// n0 deploys v2
+	// n1 deploys v2
 }

@@ -28,7 +28,7 @@ func ExampleFollow() {
 		return n
 	}
 	alice := start("alice")
-	defer alice.Close()
+	defer alice.Shutdown(ctx)
 	grown := make(chan struct{})
 	first, err := ring.Follow(ctx, alice, ring.Options{}, func(_, after *ring.Ring) {
 		if len(after.Members()) == 2 {
@@ -40,8 +40,8 @@ func ExampleFollow() {
 	}
 
 	bob := start("bob", alice.Self().Addr.String())
-	defer bob.Close()
-	if err := bob.WaitJoined(ctx); err != nil { // else bob would take itself for the owner
+	defer bob.Shutdown(ctx)
+	if err := bob.WaitReady(ctx); err != nil { // else bob would take itself for the owner
 		log.Fatal(err)
 	}
 	second, err := ring.Follow(ctx, bob, ring.Options{})
