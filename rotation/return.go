@@ -133,6 +133,7 @@ func (m *machine) lastKeys() []seal.KeyID {
 
 // missed reports whether a note tells of an expulsion that this node has not been through: it has had
 // no clean key, or it has stopped before it removed the leaked ones.
+// The clean keys come from the note, because a list that this node has stored may have come from the expelled node.
 func (m *machine) missed(n *note) bool {
 	if n.Proofs == nil {
 		return n.Expulsion

@@ -74,7 +74,8 @@
 // So a member can neither claim its own session in another's name, nor claim another's session as
 // its own. The numbers of a node's sessions rise within an epoch, and a receiver refuses a claim
 // that is older than the newest one it knows. Every packet to a peer carries the claim until that
-// peer has acknowledged the session.
+// peer has acknowledged the session. Later packets omit the claim, because it would take 132 of
+// their 1,232 bytes.
 //
 // The first session of a node needs no claim. It has number 0 and a salt of zeros. The key, the
 // epoch and the anchor, 128 random bits that a box draws when it is made, are in the signed

@@ -77,7 +77,7 @@ func (b *Box) affords(a *arrival) bool {
 
 // openUnknown opens a packet of a session not seen before. Deriving the session's key is
 // expensive, so a budget limits it, and nothing is stored before the claim has been
-// verified.
+// verified. Otherwise anyone could fill the table of sessions with forged packets.
 func (b *Box) openUnknown(dst []byte, a *arrival) ([]byte, Peer, Reason) {
 	if !b.affords(a) {
 		return nil, Peer{}, SessionLimited

@@ -8,6 +8,7 @@ import (
 )
 
 // Founding tells clusters with the same ring key apart, which have begun without each other.
+// It contains the time of the bootstrap, because release 0.6 makes the younger of two clusters wait.
 type Founding = wire.Founding
 
 // Lineage is the set of clusters whose data a node has. A node inherits it from its source, so it has one element

@@ -174,6 +174,9 @@ func (c Budget) Repaired(now member.Time) {
 // OnWriteAcked notes the ack of a small batch of writes, or of a question about them. Behind large messages it earns
 // one more retransmission, even during a verdict. Anti-entropy would wait on the streams, and all later writes would
 // wait for the lost write.
+//
+// Other kinds of congestion earn no extra retransmissions. A link that is full of datagrams already crowds out the
+// streams, and more datagrams would further delay the large values that travel on them.
 func (c Budget) OnWriteAcked(now member.Time) {
 	if c.behindLargeMessages(now) {
 		c.earn(now)

@@ -176,6 +176,7 @@ func (f *Fetcher) showsEarlier() bool {
 }
 
 // seekEarlier has the store look at all members for the remaining writes that earlier sources have named.
+// The node does not wait for these writes. They may no longer exist, and would then keep it unready forever.
 func (f *Fetcher) seekEarlier(now member.Time) {
 	for _, target := range f.earlier {
 		var v wire.Vector

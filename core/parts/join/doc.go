@@ -16,6 +16,8 @@
 //   - advertise.go: when it tells them itself;
 //   - newcomers.go: referrals, and the rounds of a rush.
 //
+// Announcements only save time. Gossip must still spread the news of a node if an announcement is lost or skipped.
+//
 // The driver decides where to join and when to try again (internal/node/seeding). Package admission decides whether a
 // node is let in, and package catchup when it has its data. core/testdata/01-join.txt shows the packets.
 //

@@ -133,7 +133,7 @@ func (c *copier) keepSecrets(ctx context.Context) error {
 const identityPolicy = "Stands for an identity or a templated policy of Consul"
 
 // follows reports whether a token, a policy or a role is a copy that ends with its original. An edited copy does, too, but it
-// may stand in for an original that cannot be copied.
+// may stand in for an original that cannot be copied. Keeping other edited copies would preserve rights that Consul has revoked.
 func (c *copier) follows(id string, modifyIndex uint64, wasCopied bool) bool {
 	return modifyIndex == copyIndex || (wasCopied && !slices.Contains(c.refused, id))
 }

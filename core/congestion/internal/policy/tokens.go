@@ -13,6 +13,7 @@ import (
 // There are two token buckets. The savings pay for ordinary work. The thrift bucket pays for work that the node's
 // state restricts, and holds too little for a question or a handshake. Neither bucket is ever overdrawn, and both
 // have a fixed income, so that a node can recover after all its packets were lost.
+// The fixed income of the savings pays for up to 32 kbit/s, which is why the guarantees require that much bandwidth.
 type Tokens struct {
 	period time.Duration
 	paused func(member.Time) bool
