@@ -182,7 +182,8 @@ type Config struct {
 	// even if the program reads them after that.
 	//
 	// If a node with DataDir has crashed, it cannot tell which messages it has missed. Each subscription to messages
-	// that is made here then begins with one marker. Subscriptions that are made later get none.
+	// that is made here then begins with one marker, and again after a restart until the node has met a member.
+	// Subscriptions that are made later get none.
 	Subscribe func(*Node)
 
 	// MaxMessageSize is the largest payload of a message, in bytes. Default 4 MiB, at most 64 MiB.

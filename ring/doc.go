@@ -41,7 +41,8 @@
 // Membership is eventually consistent, and so are rings. A ring tells you where to look for a key, but not who
 // may write it. Two nodes have different rings while the news of a change spreads, and for as long as a partition
 // lasts. On a healthy network, all nodes name the same owners within 45 s of the last change. That includes nodes
-// that start while dead members are held.
+// that start while dead members are held, and
+// the end of such a hold counts as a change.
 //
 // There is one exception. If a member is flapping, which means that it was declared dead several times within
 // minutes, the other nodes delay its return to their rings by one to sixteen minutes. The member is on its own

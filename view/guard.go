@@ -69,14 +69,14 @@ func (g *Guard) Look(now time.Time, members iter.Seq[*Member]) (changed bool, ne
 	return changed, next
 }
 
-// absentee is a member whose standing is silent: it is a suspect, or dead without having crashed.
+// absentee is a member that is a suspect, or is dead and has not been replaced.
 type absentee struct {
-	id                member.NodeID
-	since             time.Time
-	dead, unreachable bool
+	id                         member.NodeID
+	since                      time.Time
+	dead, unreachable, crashed bool
 }
 
-// survey counts the members that are present, and lists those that are silent. It forgets that a member was dropped once
+// survey counts the members that are present, and lists the absentees. It forgets that a member was dropped once
 // the member has returned.
 func (g *Guard) survey(members iter.Seq[*Member]) (present int, absent []absentee) {
 	before := g.dropped
@@ -87,12 +87,11 @@ func (g *Guard) survey(members iter.Seq[*Member]) (present int, absent []absente
 		if staysDropped || m.Abandoned || m.Flapping {
 			g.drop(m.ID)
 		}
-		switch m.Standing {
-		case member.Ended, member.Replaced:
-		case member.Present:
+		crashed := dead && m.Standing == member.Ended
+		if m.Standing == member.Present {
 			present++
-		default:
-			absent = append(absent, absentee{m.ID, m.Since, dead, m.Unreachable})
+		} else if m.Standing == member.Silent || crashed {
+			absent = append(absent, absentee{m.ID, m.Since, dead, m.Unreachable, crashed})
 		}
 	}
 	return present, absent
@@ -172,7 +171,8 @@ func (g *Guard) count(began time.Time, absent []absentee) tally {
 	c := tally{held: make(map[member.NodeID]bool)}
 	for _, a := range absent {
 		recent := a.since.After(g.ended)
-		if a.dead && (!recent || began.Sub(a.since) >= atOnce) {
+		diedEarlier := a.dead && (!recent || began.Sub(a.since) >= atOnce)
+		if diedEarlier || a.crashed {
 			continue
 		}
 		c.all++
@@ -196,7 +196,7 @@ func (g *Guard) count(began time.Time, absent []absentee) tally {
 }
 
 // findDisputed lists the dropped members that another node might hold. Whenever its suspicion began, such a node counts
-// no death that is older than the limit and a minute.
+// no death that is older than the limit and a minute. It may count a crashed member, if it was cut off at the time of the crash.
 func (g *Guard) findDisputed(now time.Time, present int, absent []absentee) {
 	g.disputed = nil
 	deaths := 0

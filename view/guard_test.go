@@ -44,3 +44,22 @@ func TestASecondFailureDoesNotBringBackADeadMember(t *testing.T) {
 		}
 	}
 }
+
+// A node that was cut off during the crashes does not know of them, and would hold these members.
+func TestCrashedMembersAreDisputed(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	members := []*Member{
+		{ID: member.NodeID{1}, State: member.Alive, Standing: member.Present, Since: now},
+		{ID: member.NodeID{2}, State: member.Dead, Standing: member.Ended, Since: now},
+		{ID: member.NodeID{3}, State: member.Dead, Standing: member.Ended, Since: now},
+		{ID: member.NodeID{4}, State: member.Left, Standing: member.Ended, Since: now},
+	}
+	var g Guard
+	g.Look(now, slices.Values(members))
+	if want := []member.NodeID{{2}, {3}}; g.Held() != 0 || !slices.Equal(g.disputed, want) {
+		t.Errorf("%d are held, and %v are disputed, want %v", g.Held(), g.disputed, want)
+	}
+	if g.Look(now.Add(GuardLimit+atOnce), slices.Values(members)); len(g.disputed) > 0 {
+		t.Errorf("%v are disputed when nobody can hold them any more", g.disputed)
+	}
+}

@@ -260,7 +260,10 @@ func (p *program) onRing(before, after *ring.Ring) {
 // followDrops checks LiveMembers after each event.
 func (p *program) followDrops() {
 	dropped := map[member.NodeID]hearsay.Member{}
-	p.HandleEvents(p.ctx, func(context.Context, hearsay.Event) {
+	p.HandleEvents(p.ctx, func(_ context.Context, e hearsay.Event) {
+		if e.Kind == hearsay.PartitionOver {
+			p.w.noteChange(ringsAgree) // an earlier end is a result of the last change, and gets no time of its own
+		}
 		if !p.ready.Load() {
 			return
 		}

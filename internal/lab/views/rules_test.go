@@ -11,7 +11,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/discover"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/ring"
-	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // hosts run real or simulated nodes.
@@ -35,16 +34,16 @@ type hosts interface {
 type world struct {
 	story
 	hosts    hosts
-	programs []*program    // by host; nil while the host is down
-	inboxes  []*inbox      // by host
-	crashes  []int         // by host, how often it has lost its unsaved data
-	cutOff   []bool        // by host
-	changed  time.Duration // the time of the last step
+	programs []*program // by host; nil while the host is down
+	inboxes  []*inbox   // by host
+	crashes  []int      // by host, how often it has lost its unsaved data
+	cutOff   []bool     // by host
 	sent     int
 	debts    []debt
 
-	mu     sync.Mutex
-	broken map[string]string // the first breach of each rule
+	mu      sync.Mutex
+	broken  map[string]string // the first breach of each rule
+	changed time.Duration     // the time of the last step, or of the expiry of a hold
 }
 
 // debt is a broadcast that an inbox must get, unless it gets a marker or the sender stops.
@@ -69,6 +68,21 @@ func (w *world) breach(rule, what string) {
 	if w.broken[rule] == "" {
 		w.broken[rule] = fmt.Sprintf("at %v, %s", w.hosts.elapsed(), strings.TrimSpace(what))
 	}
+}
+
+// noteChange notes a change, unless the last change was less than some time ago.
+func (w *world) noteChange(quiet time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if now := w.hosts.elapsed(); now-w.changed >= quiet {
+		w.changed = now
+	}
+}
+
+func (w *world) sinceChange() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.hosts.elapsed() - w.changed
 }
 
 // The times after the last change by which the nodes of a healthy network must agree.
@@ -118,12 +132,13 @@ func (w *world) do(s step) {
 		deeds[s.verb](p, w.hosts.elapsed().String())
 	default:
 		w.programs[s.host], w.cutOff[s.host] = nil, false
-		if s.verb == kill || s.verb == powerOff {
+		isStillLost := w.crashes[s.host] > 0 && !p.ready.Load() // it may not have met a member since its crash
+		if s.verb == kill || s.verb == powerOff || isStillLost {
 			w.crashes[s.host]++
 		}
 		w.hosts.stop(p, s.verb)
 	}
-	w.changed = w.hosts.elapsed()
+	w.noteChange(0)
 	w.wait(s.then)
 }
 
@@ -143,7 +158,7 @@ func (w *world) wait(d time.Duration) {
 		if part >= time.Second {
 			w.checkPictures()
 		}
-		if w.hosts.elapsed()-w.changed >= ringsAgree && !slices.Contains(w.cutOff, true) {
+		if w.sinceChange() >= ringsAgree && !slices.Contains(w.cutOff, true) {
 			w.checkRings()
 		}
 		if d -= part; d == 0 {
@@ -228,41 +243,24 @@ func (p *program) comparePicture(all *differences) {
 	}
 }
 
-// checkRings checks that all nodes name the same owners. The end of a hold counts as a change.
+// checkRings checks that all nodes name the same owners. Package ring makes an exception for flapping members.
 func (w *world) checkRings() {
-	differing, got, want := w.compareRings()
-	if differing != nil && slices.ContainsFunc(differing.Members(), func(m hearsay.Member) bool { return mayEndHold(differing.Now(), &m) }) {
-		w.hosts.pass(ringsAgree)
-		differing, got, want = w.compareRings()
-	}
-	if differing != nil {
-		differing.breach("all nodes have one ring 45 s after the last change", got, "want", want)
-	}
-}
-
-// mayEndHold reports whether a member has been dead for about as long as it can be held.
-func mayEndHold(now time.Time, m *hearsay.Member) bool {
-	return m.State == member.Dead && (now.Sub(m.Since)-view.GuardLimit).Abs() < time.Minute
-}
-
-// compareRings returns a program whose ring differs from the first, or nil. Package ring makes an exception for flapping members.
-func (w *world) compareRings() (differing *program, got, want string) {
 	flapping := map[member.NodeID]bool{}
 	for _, p := range w.running() {
 		for _, m := range p.Members() {
 			flapping[m.ID] = flapping[m.ID] || m.Flapping
 		}
 	}
+	var want string
 	for i, p := range w.ready() {
 		r := p.keeper.Ring()
-		got = describe(r.With(slices.DeleteFunc(slices.Clone(r.Members()), func(m ring.Member) bool { return flapping[m.ID] })))
+		got := describe(r.With(slices.DeleteFunc(slices.Clone(r.Members()), func(m ring.Member) bool { return flapping[m.ID] })))
 		if i == 0 {
 			want = got
 		} else if got != want {
-			return p, got, want
+			p.breach("all nodes have one ring 45 s after the last change", got, "want", want)
 		}
 	}
-	return nil, "", ""
 }
 
 // checkAgreement checks that all nodes know who runs, and have the same data.
