@@ -56,7 +56,7 @@ func (n *Node) Publish(ctx context.Context, m Message) error {
 }
 
 // Tell is [Node.Send] for [AnyNode]: it returns at once, and calls done, if not nil, with the result.
-// To keep two messages in order, send the second one from done. Most programs use [Node.Broadcast].
+// To keep two messages in order, send the second one from done. Other programs use Send.
 func (n *Node) Tell(ctx context.Context, to member.NodeID, topic string, payload []byte, done func(error)) {
 	payload = slices.Clone(payload)
 	go func() {

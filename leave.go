@@ -43,7 +43,7 @@ func (n *Node) Leave(ctx context.Context) (LeaveReport, error) {
 
 // Retire marks a dead member, given by name or ID, as one that has left. This node and the
 // others stop trying to reach it, and its name is free. If the member is alive after all, it
-// comes back by itself. A suspect that is [Member.Unreachable] counts as dead, so the survivor of a
+// comes back by itself. A suspect that is [view.Member.Unreachable] counts as dead, so the survivor of a
 // pair need not wait for a verdict. Errors are [ErrUnknownMember] and [ErrNotDead].
 func (n *Node) Retire(ctx context.Context, nameOrID string) error {
 	var retired error

@@ -92,7 +92,7 @@ func (n *Node) AvailableMembers() []Member { return driverOf(n).Members().Availa
 func (n *Node) LiveMembers() []Member { return driverOf(n).Members().Discovered() }
 
 // Members returns all members, this node first and the others in the order in which it met them.
-// Members that are dead or have left stay listed until they are forgotten; [Node.LiveMembers]
+// Members that are dead or have left stay listed until they are forgotten; [Node.AvailableMembers]
 // leaves them out. The slice is shared by all callers and must not be changed. Members takes no
 // lock, and works after Close.
 func (n *Node) Members() []Member { return driverOf(n).Members().Members() }
@@ -115,8 +115,8 @@ func (n *Node) LookupID(id member.NodeID) (Member, bool) {
 // are dead or have left, and a flapping member until it has been stable for a while.
 //
 // There is one exception. If a quarter of the members go missing at once ([Config.GuardShare]), the network is probably
-// partitioned, and dropping them all would move their keys in vain. So the members that died in that moment are held:
-// they stay listed as suspects, with their metadata. This ends when they come back, half a minute after enough of them
+// partitioned, and dropping them all would move their keys in vain. So the members that died within a minute of that moment, or
+// later, are held: they stay listed as suspects, with their metadata. This ends when they come back, half a minute after enough of them
 // are back, or after [Config.GuardLimit]. The events [PartitionSuspected] and [PartitionOver] tell when it begins and
 // ends; read all members again then.
 //

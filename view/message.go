@@ -18,7 +18,8 @@ type Message struct {
 	// Payload is shared by all subscribers and must not be changed.
 	Payload []byte
 	// Ordered messages of one origin are delivered in the order in which they
-	// were published, or reported as missed.
+	// were published, or reported as missed. Once a member has delivered a message from
+	// after a restart of the origin, it reports the earlier messages that it still lacks as missed.
 	Ordered bool
 	// Filter selects the members that the message is for. Others pass it on without delivering
 	// it. If the filter has Names, without wildcards and all of known members, the message is
