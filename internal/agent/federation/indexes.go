@@ -41,21 +41,21 @@ func newIndexes(watches *stage) *indexes {
 func (x *indexes) read(ctx context.Context, req Request) (*Response, error) {
 	seen, end := req.Index, time.Now().Add(req.Wait)
 	req.Index, req.Follow = 0, req.Follow || seen != 0
-	resp, upstream, err := x.ask(ctx, req)
+	resp, upstream, err := x.ask(ctx, req, 0)
 	if err != nil || seen == 0 || upstream == 0 || resp.Index > seen {
 		return resp, err
 	}
 	req.Index, req.Wait = upstream, time.Until(end)
-	if seen > resp.Index {
+	if seen > resp.Index { // without a wait, a client that alternates between two agents would spin
 		req.Wait = min(req.Wait, watch.AheadMax)
 	}
-	resp, _, err = x.ask(ctx, req)
+	resp, _, err = x.ask(ctx, req, seen)
 	return resp, err
 }
 
 // ask returns a response of the stage with the indexes of this agent, and the stage's own index. That is 0 if no
 // blocking query can follow the response.
-func (x *indexes) ask(ctx context.Context, req Request) (_ *Response, upstream uint64, _ error) {
+func (x *indexes) ask(ctx context.Context, req Request, seen uint64) (_ *Response, upstream uint64, _ error) {
 	result, _, err := x.watches.read(ctx, req)
 	if err != nil {
 		return nil, 0, err
@@ -77,9 +77,11 @@ func (x *indexes) ask(ctx context.Context, req Request) (_ *Response, upstream u
 		reader = "token " + req.Token
 	}
 	query, _ := url.ParseQuery(req.Query) // this agent has encoded it
-	key := renumber.Request{Datacenter: req.Datacenter, Path: req.Path, Query: req.Query, Reader: reader, OneKey: isKV && !query.Has("recurse")}
+	key := renumber.Request{
+		Datacenter: req.Datacenter, Path: req.Path, Query: req.Query, Reader: reader, IsKV: isKV, OneKey: isKV && !query.Has("recurse"),
+	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	resp.Index, resp.Body = x.table.Number(time.Now(), key, result.Value.(*renumber.Version))
+	resp.Index, resp.Body = x.table.Number(time.Now(), key, seen, result.Value.(*renumber.Version))
 	return resp, result.Index, nil
 }

@@ -32,7 +32,7 @@ func TestABlockingQueryWaitsOnTheIndexOfThisAgent(t *testing.T) {
 		x := newIndexes(ws)
 		f.set(pairAt("a", gossiped+100, "application/json"), nil)
 		first, _ := readKey(t, x, 0)
-		for index, want := range map[uint64]time.Duration{first.Index - 1: 0, first.Index: time.Minute, first.Index + 1: time.Second} {
+		for index, want := range map[uint64]time.Duration{first.Index - 1: 0, first.Index: time.Minute, 2 * first.Index: time.Second} {
 			if resp, took := readKey(t, x, index); took != want || resp.Index != first.Index {
 				t.Errorf("index %d: %d after %v, want %d after %v", index, resp.Index, took, first.Index, want)
 			}
@@ -40,6 +40,18 @@ func TestABlockingQueryWaitsOnTheIndexOfThisAgent(t *testing.T) {
 		time.AfterFunc(5*time.Second, func() { f.set(pairAt("b", gossiped, "application/json"), nil) })
 		resp, took := readKey(t, x, first.Index)
 		if want := fmt.Sprintf(`[{"Key":"k","Flags":%d,"ModifyIndex":%d}]`, uint64(gossiped), resp.Index); took != 5*time.Second || resp.Index <= first.Index || string(resp.Body) != want {
+			t.Errorf("%s at %d after %v", resp.Body, resp.Index, took)
+		}
+	})
+}
+
+func TestAClientThatIsAheadGetsAHigherIndexAfterAShortWait(t *testing.T) {
+	withWatches(t, func(t *testing.T, ws *stage, f *far) {
+		f.set(pairAt("a", gossiped, "application/json"), nil)
+		first, _ := readKey(t, newIndexes(ws), 0)
+		seen := first.Index + 30<<20 // from an agent whose clock is 30 s ahead
+		resp, took := readKey(t, newIndexes(ws), seen)
+		if want := fmt.Sprintf(`[{"Key":"k","Flags":%d,"ModifyIndex":%d}]`, uint64(gossiped), seen+1); took != time.Second || string(resp.Body) != want {
 			t.Errorf("%s at %d after %v", resp.Body, resp.Index, took)
 		}
 	})

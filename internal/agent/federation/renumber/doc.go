@@ -9,8 +9,13 @@
 // has a ModifyIndex above that of all earlier responses to the request.
 //
 // A new index is the present time, as the first index of the local KV store is. So indexes also grow when the agent
-// restarts or forgets a request, and all items then count as changed. They never follow the indexes of a gateway,
-// which may be hours ahead of the clock.
+// restarts or forgets a request, and all items then count as changed. Passing on a gateway's lower indexes would suit
+// a rollback to release 0.8. But an agent that has restarted cannot know whether another gateway has given higher ones,
+// and a client that has restarted with it sends no index.
+//
+// The indexes of a remote catalog are hours ahead of the clock after restarts of the agents there. A new index is never
+// below them, because the client may have received them from release 0.8. Until the clock has caught up, only the index
+// of a blocking query carries the invariant across a restart of this agent.
 //
 // Keys that are stored in etcd keep its indexes, since those are the same at all gateways, and clients pass them to cas.
 //

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"regexp"
@@ -65,7 +66,7 @@ func TestAClientThatTakesOnlyHigherIndexesMissesNoChange(t *testing.T) {
 					pairs = append(pairs, api.KVPair{Key: key, Flags: store[key], CreateIndex: gateway, ModifyIndex: gateway})
 				}
 			}
-			index, body := table.Number(now, Request{Path: path, OneKey: path != ""}, Parse(http.StatusOK, gateway, encode(t, pairs), true))
+			index, body := table.Number(now, Request{Path: path, OneKey: path != ""}, 0, Parse(http.StatusOK, gateway, encode(t, pairs), true))
 			got := make(map[string]api.KVPair)
 			for _, p := range pairsIn(t, body) {
 				old := seen[path][p.Key]
@@ -93,7 +94,7 @@ func TestAnUnchangedKeyKeepsItsIndexInAllReadsAndAtAllGateways(t *testing.T) {
 		return api.KVPair{Key: key, CreateIndex: index, ModifyIndex: index}
 	}
 	read := func(req Request, pairs ...api.KVPair) (uint64, []api.KVPair) {
-		index, body := table.Number(birth, req, Parse(http.StatusOK, pairs[0].ModifyIndex, encode(t, pairs), true))
+		index, body := table.Number(birth, req, 0, Parse(http.StatusOK, pairs[0].ModifyIndex, encode(t, pairs), true))
 		return index, pairsIn(t, body)
 	}
 	first, _ := read(Request{}, pair("a", gossiped+9))
@@ -112,7 +113,7 @@ func TestKeysInEtcdKeepTheirIndexesInAMixedList(t *testing.T) {
 	table, last := New(1<<20), uint64(0)
 	for revision := uint64(7); revision < 9; revision++ {
 		pairs := []api.KVPair{{Key: "a", CreateIndex: gossiped, ModifyIndex: gossiped}, {Key: "lock", CreateIndex: 3, ModifyIndex: revision}}
-		index, body := table.Number(birth, Request{}, Parse(http.StatusOK, gossiped+revision, encode(t, pairs), true))
+		index, body := table.Number(birth, Request{}, 0, Parse(http.StatusOK, gossiped+revision, encode(t, pairs), true))
 		if got := pairsIn(t, body); index <= last || got[0].ModifyIndex == gossiped || got[1].CreateIndex != 3 || got[1].ModifyIndex != revision {
 			t.Errorf("%s at %d after %d", body, index, last)
 		}
@@ -131,7 +132,7 @@ func TestOnlyTheChangedItemsOfAServiceGetANewIndex(t *testing.T) {
 			})
 		}
 		entries[1].Checks[0].Status = status
-		index, body := table.Number(birth, Request{}, Parse(http.StatusOK, gossiped, encode(t, entries), true))
+		index, body := table.Number(birth, Request{}, 0, Parse(http.StatusOK, gossiped, encode(t, entries), true))
 		if err := json.Unmarshal(body, &entries); err != nil {
 			t.Fatal(err)
 		}
@@ -143,7 +144,7 @@ func TestOnlyTheChangedItemsOfAServiceGetANewIndex(t *testing.T) {
 		if want := []uint64{first, second}[i]; e.Node.ModifyIndex != first || e.Service.ModifyIndex != first || e.Checks[0].ModifyIndex != want {
 			t.Errorf("entry %d: %+v after the indexes %d and %d", i, e, first, second)
 		}
-		if e.Node.CreateIndex != 5 || e.Service.CreateIndex != first || e.Node.Meta["ModifyIndex"] != "5" || e.Checks[0].Output != `"ModifyIndex":5}\` {
+		if e.Node.CreateIndex != 5 || e.Service.CreateIndex != 2*gossiped || e.Node.Meta["ModifyIndex"] != "5" || e.Checks[0].Output != `"ModifyIndex":5}\` {
 			t.Errorf("entry %d: %+v", i, e)
 		}
 	}
@@ -152,7 +153,7 @@ func TestOnlyTheChangedItemsOfAServiceGetANewIndex(t *testing.T) {
 func TestTheIndexGrowsWithThatOfTheGatewayAlthoughTheBodyStays(t *testing.T) {
 	table := New(1 << 20)
 	number := func(v *Version) uint64 {
-		index, _ := table.Number(birth, Request{}, v)
+		index, _ := table.Number(birth, Request{}, 0, v)
 		return index
 	}
 	version := func(index uint64) *Version { return Parse(http.StatusOK, index, []byte(`["a"]`), true) }
@@ -163,12 +164,73 @@ func TestTheIndexGrowsWithThatOfTheGatewayAlthoughTheBodyStays(t *testing.T) {
 	}
 }
 
+// hour is how much a restart adds to the indexes of a remote catalog.
+const hour = 3600 << secondBits
+
+// readService returns the index and the service that a client gets, if the gateway and the service's owner have their own indexes.
+func readService(t *testing.T, table *Table, now time.Time, seen, gateway uint64, s api.AgentService) (index uint64, got api.AgentService) {
+	t.Helper()
+	index, body := table.Number(now, Request{}, seen, Parse(http.StatusOK, gateway, encode(t, s), true))
+	if err := json.Unmarshal(body, &got); err != nil {
+		t.Fatal(err)
+	}
+	return index, got
+}
+
+func TestAChangedServiceExceedsRemoteIndexesThatAreAheadOfTheClock(t *testing.T) {
+	clock := indexAt(birth)
+	for _, c := range []struct{ gateway, owner uint64 }{{clock + hour, clock}, {clock, clock + hour}, {clock + hour, clock + 2*hour}} {
+		table, now := New(1<<20), birth
+		received := max(c.gateway, c.owner) // from release 0.8
+		for step := range uint64(6) {
+			now = now.Add(time.Millisecond)
+			gateway, seen := c.gateway+step, uint64(0)
+			if step >= 2 { // the link has moved
+				gateway = clock - hour + step
+			}
+			if step == 4 { // the agent has restarted, and another client comes first
+				table, seen = New(1<<20), received
+			}
+			s := api.AgentService{ID: "web", Port: int(step), CreateIndex: c.owner, ModifyIndex: c.owner + step}
+			readService(t, table, now, 0, gateway, s)
+			index, got := readService(t, table, now, seen, gateway, s)
+			if got.ModifyIndex <= received || got.ModifyIndex > index || got.CreateIndex != c.owner {
+				t.Errorf("%+v, step %d: created at %d, modified at %d, index %d after %d", c, step, got.CreateIndex, got.ModifyIndex, index, received)
+			}
+			received = index
+		}
+	}
+}
+
+func TestTwoRunsGiveDifferentIndexesAlthoughTheRemoteOnesStay(t *testing.T) {
+	ahead := indexAt(birth) + hour
+	first, _ := readService(t, New(1<<20), birth, 0, ahead, api.AgentService{Port: 1, ModifyIndex: 1})
+	second, _ := readService(t, New(1<<20), birth.Add(1500*time.Millisecond), 0, ahead, api.AgentService{Port: 2, ModifyIndex: 2})
+	if first == second {
+		t.Errorf("both have the index %d", first)
+	}
+}
+
+func TestKeysStayWithTheClockWhateverTheCatalogAndClientsSay(t *testing.T) {
+	table, clock := New(0), indexAt(birth)
+	for _, seen := range []uint64{0, clock + hour, math.MaxUint64} {
+		if index, _ := readService(t, table, birth, math.MaxUint64, clock+hour, api.AgentService{ModifyIndex: 1}); index > clock+2*hour {
+			t.Errorf("the catalog has the index %d at %d", index, clock)
+		}
+		table.Number(birth, Request{Path: "other"}, 0, Parse(http.StatusOK, gossiped, nil, false)) // the table forgets the service
+		keys := Parse(http.StatusOK, gossiped, encode(t, []api.KVPair{{Key: "a", ModifyIndex: gossiped}}), true)
+		if index, _ := table.Number(birth, Request{IsKV: true}, seen, keys); index > clock+100 {
+			t.Errorf("the keys have the index %d at %d for a client at %d", index, clock, seen)
+		}
+	}
+}
+
 func FuzzOnlyIndexesAreReplaced(f *testing.F) {
 	f.Add([]byte(`[{"Key":"a\"","CreateIndex":1125899906842624,"ModifyIndex":1125899906842624}]`))
 	f.Add([]byte(`{"Checks": [{"ModifyIndex": 1}], "CreateIndex": 2, "ModifyIndex": 3}]}"\`))
 	numbers := regexp.MustCompile(`[0-9]+`)
 	f.Fuzz(func(t *testing.T, body []byte) {
-		_, got := New(1<<20).Number(birth, Request{}, Parse(http.StatusOK, gossiped, body, true))
+		_, got := New(1<<20).Number(birth, Request{}, 0, Parse(http.StatusOK, gossiped, body, true))
 		if !bytes.Equal(numbers.ReplaceAll(got, nil), numbers.ReplaceAll(body, nil)) || (json.Valid(body) && !json.Valid(got)) {
 			t.Errorf("%q became %q", body, got)
 		}
@@ -184,6 +246,6 @@ func BenchmarkAChangeAmong10000Keys(b *testing.B) {
 	for b.Loop() {
 		flags++
 		body := fmt.Appendf(nil, `[%s{"Key":"z","Flags":%d,"ModifyIndex":%d}]`, keys.Bytes(), flags, uint64(gossiped))
-		table.Number(birth, Request{}, Parse(http.StatusOK, gossiped, body, true))
+		table.Number(birth, Request{}, 0, Parse(http.StatusOK, gossiped, body, true))
 	}
 }

@@ -18,6 +18,7 @@ func IsFromEtcd(index uint64) bool { return index < etcdMax }
 type Version struct {
 	status   int
 	upstream uint64 // its index as it arrived
+	highest  uint64 // the largest of upstream and the indexes in body
 	body     []byte
 	sum      uint64 // of body
 	items    []item // in the order of their indexes in body
@@ -45,9 +46,12 @@ type number struct {
 
 // Parse returns the version that a response is. It keeps body, and does not change it.
 func Parse(status int, index uint64, body []byte, isJSON bool) *Version {
-	v := &Version{status: status, upstream: index, body: body, sum: maphash.Bytes(seed, body)}
+	v := &Version{status: status, upstream: index, highest: index, body: body, sum: maphash.Bytes(seed, body)}
 	if isJSON {
 		v.items = itemsIn(body)
+	}
+	for i := range v.items {
+		v.highest = max(v.highest, v.items[i].modified.value)
 	}
 	return v
 }
@@ -184,11 +188,9 @@ func (v *Version) with(indexes map[uint64]entry) []byte {
 			continue
 		}
 		index := indexes[it.id].index
-		created := min(it.created.value, index)
 		if it.isPair { // the two are always equal in a gossiped key
-			created = index
+			replace(it.created, index)
 		}
-		replace(it.created, created)
 		replace(it.modified, index)
 	}
 	return append(out, v.body[copied:]...)
