@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/hinge"
 )
 
@@ -62,7 +63,8 @@ func (s *server) explain(t *terminal, err error) string {
 		return err.Error()
 	}
 	s.tell(t)
-	if refusal, is := errors.AsType[*client.Error](err); is && refusal.Message == "" {
+	// The client takes any 404 without a body for a missing key.
+	if refusal, is := errors.AsType[*client.Error](err); is && (refusal.Message == "" || refusal.Reason == api.ReasonUnknownKey) {
 		return strings.ReplaceAll(err.Error(), refusal.Error(), fmt.Sprintf("the server answered %d %s", refusal.Status, http.StatusText(refusal.Status)))
 	}
 	return err.Error()

@@ -45,5 +45,8 @@ func TestACommandSaysOnceThatItsServerIsNoAgent(t *testing.T) {
 		if code != c.code || len(told.FindAllString(stderr, -1)) != c.times || strings.Contains(stderr, "agent answered") {
 			t.Errorf("%s: exit code %d, %q", c.command, code, stderr)
 		}
+		if c.command == "kv get k" && strings.Contains(stderr, "no such key") != (c.times == 0) {
+			t.Errorf("only an agent can say that a key is missing: %q", stderr)
+		}
 	}
 }
