@@ -286,7 +286,9 @@ func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
 	}
 	m, err := lookup(h.node, r.PathValue("node"))
 	unlisted := err != nil && refusalOf(err).Reason == api.ReasonUnknownMember
+	name := h.memberName(r.PathValue("node"))
 	if unlisted && h.retireMember(r.Context(), r.PathValue("node")) == nil {
+		h.endSessionsOfRetired(w, r, name)
 		return nil // a member of an earlier run, which is in no list to prune
 	}
 	byName := strings.EqualFold(m.Name, r.PathValue("node"))
@@ -296,7 +298,7 @@ func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
 	if err == nil {
 		m = h.awaitVerdict(r.Context(), m, replaces)
 		gone = slices.DeleteFunc(slices.Clone(h.node.Members()), func(o hearsay.Member) bool {
-			return !namesake(o) && (o.ID != m.ID || o.Live() && !o.Unreachable)
+			return !namesake(o) && (o.ID != m.ID || isRunning(&o))
 		})
 	}
 	for i := range gone {
@@ -305,11 +307,14 @@ func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return refuse(http.StatusInternalServerError, refusalOf(err).Reason, err.Error())
 	}
-	if m.Live() && !m.Unreachable && !replaces {
+	if isRunning(&m) && !replaces {
 		w.Header().Set(api.ProblemHeader, "the member is alive, and stays")
 	}
 	if prune && len(gone) > 0 {
 		h.confirm(w, r)
+	}
+	if len(gone) > 0 {
+		h.endSessionsOfRetired(w, r, name)
 	}
 	return nil
 }
@@ -329,7 +334,7 @@ func (h *consulAgent) awaitVerdict(ctx context.Context, m hearsay.Member, replac
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, verdictWait)
 	defer cancel()
-	for m.Live() && !m.Self && !m.Unreachable && ctx.Err() == nil {
+	for isRunning(&m) && !m.Self && ctx.Err() == nil {
 		if replaces && m.State == member.Alive && time.Since(began) >= successorWait {
 			break
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/deferred"
+	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/hinge"
@@ -263,7 +264,7 @@ func (h *consulCatalog) deregister(w http.ResponseWriter, r *http.Request, body 
 		isDeferred := h.deferDeletion(w, r, deferred.Deletion{Node: body.Node, Service: body.ServiceID, Check: body.CheckID, Datacenter: dc})
 		hadSessions := false
 		if body.ServiceID == "" && body.CheckID == "" {
-			hadSessions = h.endSessionsOf(w, r, body.Node)
+			hadSessions = h.endSessionsOf(w, r, body.Node, (*locks.Store).DestroyAllOf)
 		}
 		switch {
 		case hasExternal(h.node, &body.NodeDeregistration):

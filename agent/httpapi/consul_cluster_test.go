@@ -17,6 +17,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
@@ -68,6 +70,9 @@ func (s simulated) ask(status int, request string) *httptest.ResponseRecorder {
 	path, body, _ := strings.Cut(rest, " ")
 	r, w := httptest.NewRequestWithContext(s.t.Context(), method, "http://localhost"+path, strings.NewReader(body)), httptest.NewRecorder()
 	r.RemoteAddr = "127.0.0.1:1"
+	if strings.HasPrefix(path, api.Prefix) && body != "" {
+		r.Header.Set("Content-Type", "application/json")
+	}
 	if s.server.ServeHTTP(w, r); w.Code != status {
 		s.t.Errorf("%.200s: %d %s, want %d", request, w.Code, w.Body, status)
 	}
@@ -219,6 +224,39 @@ func TestTheListOfRetirableMembersWarnsOfSilentOnesThatItLacks(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		if text := warning(); text != "" {
 			t.Errorf("after the verdicts: %s", text)
+		}
+	})
+}
+
+// listing is a node that finds one member under every name.
+type listing struct {
+	Node
+	member hearsay.Member
+}
+
+func (l listing) Lookup(string) (hearsay.Member, bool) { return l.member, true }
+
+func TestDeregistrationAndForceLeaveAgreeOnWhoseSessionsEnd(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, all []simulated) {
+		a := all[0]
+		a.server.etcd = locks.New(locks.Config{URLs: []string{"unusable://etcd"}}) // each attempt to end sessions brings a warning
+		triesToEnd := func(request string) bool {
+			return strings.Contains(strings.Join(a.ask(200, request).Header().Values(api.ProblemHeader), " "), "may still have sessions")
+		}
+		for _, unreachable := range []bool{false, true} {
+			a.server.node = listing{a.node, hearsay.Member{Name: "n1", State: member.Suspect, Unreachable: unreachable}}
+			if got := triesToEnd(`PUT /v1/catalog/deregister {"Node": "n1"}`); got != unreachable {
+				t.Errorf("a suspect that is unreachable (%v) loses its sessions: %v", unreachable, got)
+			}
+		}
+		a.server.node = a.node
+		if triesToEnd("PUT /v1/agent/force-leave/n1") {
+			t.Error("a running member loses its sessions")
+		}
+		check(t, all[1].node.Close())
+		time.Sleep(10 * time.Second)
+		if !triesToEnd(`POST /v1/hearsay/retire {"member": "n1"}`) {
+			t.Error("a retired member keeps its sessions")
 		}
 	})
 }

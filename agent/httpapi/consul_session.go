@@ -53,30 +53,39 @@ func (h *consulSessions) destroy(w http.ResponseWriter, r *http.Request) error {
 	return replyBool(w, true, h.etcd.Destroy(r.Context(), r.PathValue("id"), sessionPermit(r)))
 }
 
-// endSessionsMax is how long a deregistration waits for etcd. It allows for one silent member.
+// endSessionsMax is how long a deregistration or a force-leave waits for etcd. It allows for one silent member.
 const endSessionsMax = 4 * time.Second
 
-// endSessionsOf destroys the sessions of a deregistered node, unless that node is a live member. It reports whether
-// there were any. A failure is only a warning, so that the catalog does not depend on etcd.
-func (b *backend) endSessionsOf(w http.ResponseWriter, r *http.Request, node string) bool {
+// sessionEnder destroys some sessions of a node, and returns how many it has destroyed.
+type sessionEnder func(s *locks.Store, ctx context.Context, node string) (int, error)
+
+// endSessionsOf destroys sessions of a node that an operator has removed, unless an agent of that name still runs. It
+// reports whether there were any. A failure is only a warning, so that neither members nor the catalog depend on etcd.
+func (b *backend) endSessionsOf(w http.ResponseWriter, r *http.Request, node string, end sessionEnder) bool {
 	if b.etcd == nil {
 		return false
 	}
-	if m, found := b.node.Lookup(node); found && m.Live() && !m.Abandoned {
+	if m, found := b.node.Lookup(node); found && isRunning(&m) {
 		return false
 	}
-	const remain = "the node may still have sessions; repeat the request to end them: "
+	const remain = "the node may still have sessions; deregister it later to end them: "
 	if someFacts.lacks(b.unloaded()) != nil {
 		addProblem(w, remain+"this agent does not know yet which members are alive")
 		return false
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), endSessionsMax)
 	defer cancel()
-	count, err := b.etcd.DestroyAllOf(ctx, node)
+	count, err := end(b.etcd, ctx, node)
 	if err != nil {
 		addProblem(w, remain+err.Error())
 	}
 	return count > 0
+}
+
+// endSessionsOfRetired destroys the sessions of a retired member that would never expire. The others stay, because the
+// member may be cut off only from gossip, and they expire if it is not.
+func (b *backend) endSessionsOfRetired(w http.ResponseWriter, r *http.Request, name string) {
+	b.endSessionsOf(w, r, name, (*locks.Store).DestroyEndlessOf)
 }
 
 // list returns all sessions, or those with the {id} or the {node} of the path.

@@ -117,13 +117,21 @@ func (h *hearsayMembers) leave(w http.ResponseWriter, r *http.Request, _ struct{
 
 func (h *hearsayMembers) retire(w http.ResponseWriter, r *http.Request, req api.RetireRequest) error {
 	// If several members have the name, Retire finds the dead one.
-	switch m, err := lookup(h.node, req.Member); {
+	m, err := lookup(h.node, req.Member)
+	switch {
 	case err == nil && m.Name != req.Member:
 		req.Member = m.ID.String()
 	case err != nil && refusalOf(err).Reason == api.ReasonAmbiguous:
 		return err
 	}
-	return reply(w, struct{}{}, h.retireMember(r.Context(), req.Member))
+	name := h.memberName(req.Member)
+	err = h.retireMember(r.Context(), req.Member)
+	if err == nil {
+		h.endSessionsOfRetired(w, r, name)
+	} else if m.State == member.Left && h.etcd != nil {
+		addProblem(w, "if the node has sessions without a TTL and without checks, deregister it to end them")
+	}
+	return reply(w, struct{}{}, err)
 }
 
 // retirable lists all dead and unreachable members that this agent counts. Of a node that the token may not read it gives
@@ -149,7 +157,7 @@ func (h *hearsayMembers) retirable(w http.ResponseWriter, r *http.Request) error
 		named[m.Name] = true
 		switch {
 		case m.Self, m.State == member.Left:
-		case m.Live() && !m.Unreachable:
+		case isRunning(m):
 			awaitsVerdict = awaitsVerdict || isCutOff || m.State == member.Suspect
 		case mayRead(m.Name):
 			out.Dead = append(out.Dead, ringNodeOf(m))
@@ -190,6 +198,24 @@ func (h *hearsayMembers) bootstrap(w http.ResponseWriter, r *http.Request, _ str
 		return notLoaded(err)
 	}
 	return ok(w, struct{}{})
+}
+
+// isRunning reports whether a member's agent counts as running when an operator asks to remove the member or its sessions.
+func isRunning(m *hearsay.Member) bool { return m.Live() && !m.Unreachable }
+
+// memberName returns the name of a member, including one that only the keyring remembers.
+func (b *backend) memberName(nameOrID string) string {
+	if m, err := lookup(b.node, nameOrID); err == nil {
+		return m.Name
+	}
+	if b.cfg.Keys != nil {
+		for _, row := range b.cfg.Keys.Status().Members {
+			if row.Member.ID.String() == nameOrID {
+				return row.Member.Name
+			}
+		}
+	}
+	return nameOrID
 }
 
 // retireMember retires a member for both APIs, including one that only the keyring remembers.

@@ -41,14 +41,14 @@ func (h Host) differsFrom(other Host) bool {
 // of another host is left to expire rather than destroyed, because that host may still run under the same name.
 func (r *sessionRow) isKeptBy(node string, host Host) bool {
 	switch {
-	case r.Node != node || !r.needsAgent():
+	case r.Node != node:
 		return false
 	case r.ttl() != 0: // its client renews it
-		return true
+		return r.needsAgent()
 	case r.Host == nil: // it has a short lease even if it is endless
 		return true
 	}
-	return !r.isEndless() && !r.Host.differsFrom(host)
+	return r.needsAgent() && !r.Host.differsFrom(host)
 }
 
 func (s *Store) adopt(r *sessionRow, visited time.Time) {

@@ -212,6 +212,7 @@ func TestSessionsGetConsulsDefaultsAndBounds(t *testing.T) {
 		`{"LockDelay":1e30}`:              "30s 1m0s true",
 		`{"TTL":"10s","Checks":["app"]}`:  "20s 15s true",
 		`{"TTL":"10s","Node":"b"}`:        "20s 15s false",
+		`{"Node":"b","Checks":[]}`:        "30s 15s false",
 		`{"Node":"b"}`:                    "not supported",
 		`{"TTL":"5s"}`:                    "Invalid Session TTL '5000000000', must be between [10s=24h0m0s]",
 		`{"TTL":"soon"}`:                  "Invalid Session TTL",

@@ -71,7 +71,7 @@ func (r *SessionRequest) session(node string) (Session, error) {
 	case ttl != 0 && (ttl < ttlMin || ttl > ttlMax): // Patroni takes the minimum from this text
 		return s, SessionError(fmt.Sprintf("Invalid Session TTL '%d', must be between [%v=%v]", ttl, ttlMin, ttlMax))
 	case s.needsAgent() && s.Node != node:
-		return s, fmt.Errorf("%w: a session for another node needs a TTL, and can have no checks", ErrUnsupported)
+		return s, fmt.Errorf("%w: a session for another node needs a TTL, and can have no checks; for one that never expires, give an empty list of Checks", ErrUnsupported)
 	}
 	return s, nil
 }
@@ -124,4 +124,6 @@ func (s *Session) delay() time.Duration {
 }
 
 // needsAgent reports whether the agent of the session's node may have to renew the session or to watch its checks.
-func (s *Session) needsAgent() bool { return s.ttl() == 0 || len(s.checks()) > 0 }
+func (s *Session) needsAgent() bool {
+	return !s.isEndless() && (s.ttl() == 0 || len(s.checks()) > 0)
+}

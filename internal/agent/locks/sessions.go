@@ -32,9 +32,20 @@ func (s *Store) Create(ctx context.Context, r *SessionRequest, permit Permit) (s
 	se := &sessionRow{leasedSession{Session: described}, &s.cfg.Host}
 	se.ID = newID()
 	stopwatchLease, err := s.grantLeases(ctx, &se.leasedSession)
+	if err == nil {
+		err = s.insert(ctx, se, stopwatchLease)
+	}
 	if err != nil {
+		// This also ends the session if etcd has stored it after all. The client may be gone, and need not wait for a failing etcd.
+		go s.revokeLong(context.WithoutCancel(ctx), &se.leasedSession, stopwatchLease)
 		return "", err
 	}
+	s.adopt(se, time.Now())
+	return se.ID, nil
+}
+
+// insert writes the rows of a new session.
+func (s *Store) insert(ctx context.Context, se *sessionRow, stopwatchLease int64) error {
 	p := newPlan()
 	p.put(sessionRows+se.ID, encode(se), se.Lease)
 	if stopwatchLease != 0 {
@@ -47,13 +58,21 @@ func (s *Store) Create(ctx context.Context, r *SessionRequest, permit Permit) (s
 		}
 	}
 	if err != nil {
-		return "", err
+		return err
 	}
 	rows := make(map[string]row)
 	p.applyTo(rows, revision)
 	s.guesses.note("", se.ID, rows)
-	s.adopt(se, time.Now())
-	return se.ID, nil
+	return nil
+}
+
+// revokeLong tries to revoke those leases of a session that would not expire soon.
+func (s *Store) revokeLong(ctx context.Context, se *leasedSession, stopwatchLease int64) {
+	s.etcd.revoke(ctx, stopwatchLease)
+	if se.isEndless() || se.life() > revokeAbove {
+		s.etcd.revoke(ctx, se.Lease)
+		s.etcd.revoke(ctx, se.DelayLease)
+	}
 }
 
 func newID() string {
@@ -66,7 +85,7 @@ func newID() string {
 // at once, so that etcd can write them to its disks together.
 func (s *Store) grantLeases(ctx context.Context, se *leasedSession) (stopwatchLease int64, err error) {
 	if se.isEndless() { // only Destroy starts its lock delay
-		se.Lease, err = s.etcd.grant(ctx, endlessLife)
+		se.Lease, err = s.etcd.grant(context.WithoutCancel(ctx), endlessLife) // only the response has the ID to revoke
 		return 0, err
 	}
 	var others sync.WaitGroup
@@ -175,11 +194,7 @@ func (s *Store) Destroy(ctx context.Context, id string, permit Permit) error {
 		}
 		if revision != 0 && p.deletes[only(sessionRows+id)] {
 			s.own.Delete(id)
-			s.etcd.revoke(ctx, n.rows[stopwatchRows+id].lease)
-			if se.isEndless() || se.life() > revokeAbove {
-				s.etcd.revoke(ctx, se.Lease)
-				s.etcd.revoke(ctx, se.DelayLease)
-			}
+			s.revokeLong(ctx, se, n.rows[stopwatchRows+id].lease)
 			return nil
 		}
 	}
@@ -187,12 +202,21 @@ func (s *Store) Destroy(ctx context.Context, id string, permit Permit) error {
 
 // DestroyAllOf destroys the sessions of a node, and returns how many it has destroyed.
 func (s *Store) DestroyAllOf(ctx context.Context, node string) (count int, err error) {
+	return s.destroyEach(ctx, func(se *Session) bool { return se.Node == node })
+}
+
+// DestroyEndlessOf is like [Store.DestroyAllOf], but leaves the sessions that can expire.
+func (s *Store) DestroyEndlessOf(ctx context.Context, node string) (count int, err error) {
+	return s.destroyEach(ctx, func(se *Session) bool { return se.Node == node && se.isEndless() })
+}
+
+func (s *Store) destroyEach(ctx context.Context, matches func(*Session) bool) (count int, err error) {
 	sessions, _, err := s.Sessions(ctx, "", Blocking{})
 	if err != nil {
 		return 0, err
 	}
 	for _, se := range sessions {
-		if se.Node != node {
+		if !matches(&se) {
 			continue
 		}
 		if err := s.Destroy(ctx, se.ID, permitAll); err != nil {

@@ -114,6 +114,47 @@ func TestSessionWithoutTTLAndChecksEndsOnlyOnRequest(t *testing.T) {
 	a.want("PUT catalog/deregister", `{"Node":"b"}`, "^200 true.*may still have sessions")
 }
 
+func TestForceLeaveEndsTheSessionsThatWouldNeverExpire(t *testing.T) {
+	c := cluster(t, Options{})
+	a := start(t, config("a", c.URLs()))
+	b := start(t, config("b", c.URLs(), a))
+	a.await("GET catalog/nodes", "", `"b"`)
+	own, given, expiring := b.session(`{"Checks":[]}`), a.session(`{"Node":"b","Checks":[]}`), b.session(`{"TTL":"1h"}`)
+	other := a.session(`{"Checks":[]}`)
+	b.Close()
+	a.await("GET agent/members", "", `"Name":"b"[^]]*"Status":[34]`) // it has left or failed
+	a.want("GET session/info/"+own, "", own)
+
+	a.want("PUT agent/force-leave/b?prune", "", "^200$")
+	for id, want := range map[string]string{own: `^200 \[\]$`, given: `^200 \[\]$`, expiring: expiring, other: other} {
+		a.want("GET session/info/"+id, "", want)
+	}
+	a.want("POST hearsay/retire", `{"member":"b"}`, "^409.*deregister it")
+	c.Members[0].Kill()
+	a.want("PUT agent/force-leave/b", "", "^200.*may still have sessions")
+}
+
+func TestFailedCreateLeavesNoLongLease(t *testing.T) {
+	c := cluster(t, Options{})
+	a := start(t, config("a", c.URLs()))
+	a.want("PUT kv/l/k", "", yes)
+	c.Call("kv/put", Object{"key": []byte("hearsay/m/format"), "value": []byte("unknown")}) // etcd grants leases, but no commit succeeds
+	for _, body := range []string{"", `{"TTL":"1h"}`, `{"Checks":[]}`} {
+		a.want("PUT session/create", body, "^500")
+	}
+	if err := launch.Await(t.Context(), time.Minute, 200*time.Millisecond, func() error {
+		leases, _ := c.Call("lease/leases", Object{})["leases"].([]any)
+		for _, lease := range leases {
+			if seconds := grantedTTL(c, lease.(Object)["ID"]); seconds > 60 {
+				return fmt.Errorf("a lease of %d s is left", seconds)
+			}
+		}
+		return nil
+	}); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestReplacedHostLetsTheSessionsOfItsPredecessorExpire(t *testing.T) {
 	urls := cluster(t, Options{}).URLs()
 	restarted, replaced := config("restarted", urls), config("replaced", urls)
