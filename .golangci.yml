@@ -138,7 +138,7 @@ linters:
             - {pkg: github.com/hearsay-gossip/hearsay/agent, desc: the node is below the daemon}
         sim:
           list-mode: lax
-          files: ["**/sim/**"]
+          files: ["**/sim/**", "!**/sim/example_test.go"] # an example shows an application that is written for AnyNode
           deny:
             - {pkg: net$, desc: the simulator has no sockets}
             - {pkg: github.com/hearsay-gossip/hearsay$, desc: the simulator drives the core and not the node}
