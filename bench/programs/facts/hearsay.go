@@ -7,6 +7,7 @@ import (
 	"net"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/sigcache"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/udp"
 )
@@ -16,6 +17,7 @@ var ring = seal.DevRing("bench")
 
 // startHearsay starts a node with the defaults of a LAN.
 func startHearsay(ctx context.Context, index int, seed string) (node, error) {
+	sigcache.Separate()
 	sockets, err := udp.Listen(ctx, net.JoinHostPort(loopbackAddr, "0"))
 	if err != nil {
 		return nil, err

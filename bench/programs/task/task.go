@@ -16,6 +16,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
 	"github.com/hearsay-gossip/hearsay/internal/lab/loopback"
+	"github.com/hearsay-gossip/hearsay/internal/sigcache"
 )
 
 const (
@@ -70,6 +71,7 @@ func run(ctx context.Context, start Start, args []string, work func(context.Cont
 	if err := benchcluster.RaiseFiles(count); err != nil {
 		return err
 	}
+	sigcache.Separate()
 	watch := newWatch(count)
 	nodes := make([]Node, count)
 	addr := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", basePort+i) }

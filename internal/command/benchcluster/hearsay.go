@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/sigcache"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/udp"
 )
@@ -56,6 +57,7 @@ func NewNodes(s Setup) *Nodes { return &Nodes{setup: s} }
 // Start implements [Cluster]. The seeds are started first because their addresses are
 // not known earlier; all others start and join at once, unless they are staggered.
 func (c *Nodes) Start(ctx context.Context, nodes int) error {
+	sigcache.Separate()
 	base := hearsay.LAN()
 	base.Logger = slog.New(slog.DiscardHandler)
 	if base.Insecure = !c.setup.Sealed; c.setup.Sealed {

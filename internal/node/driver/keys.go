@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/hearsay-gossip/hearsay/internal/sigcache"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -15,7 +16,8 @@ import (
 // keys signs and verifies signatures for the core.
 type keys struct {
 	identity *seal.Identity
-	verified []byte // by an earlier run
+	verified []byte          // by an earlier run
+	cache    *sigcache.Cache // nil if the node shares the cache of package seal
 }
 
 func (k keys) Sign(message []byte) [wire.SignatureSize]byte {
@@ -23,7 +25,14 @@ func (k keys) Sign(message []byte) [wire.SignatureSize]byte {
 }
 
 func (k keys) Verify(id member.NodeID, public *[wire.PublicKeySize]byte, message []byte, signature *[wire.SignatureSize]byte) bool {
-	return k.wasVerified(message, signature[:]) || seal.Verify(id, public[:], message, signature[:])
+	switch {
+	case k.wasVerified(message, signature[:]):
+		return true
+	case k.cache == nil:
+		return seal.Verify(id, public[:], message, signature[:])
+	default:
+		return seal.IDOf(public[:]) == id && k.cache.Verify(public[:], message, signature[:])
+	}
 }
 
 // wasVerified needs no public key, since each message names its signer.

@@ -1,0 +1,39 @@
+package driver
+
+import (
+	"crypto/rand"
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/sigcache"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/wire"
+)
+
+func TestANodeWithItsOwnCacheVerifiesWhatOthersHaveVerified(t *testing.T) {
+	signer, err := seal.NewIdentity(rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	message, public := []byte("a record"), [wire.PublicKeySize]byte(signer.Public())
+	signature := keys{identity: signer}.Sign(message)
+	sharing, own := keys{}, keys{cache: new(sigcache.Cache)}
+	if !sharing.Verify(signer.ID(), &public, message, &signature) || !own.Verify(signer.ID(), &public, message, &signature) {
+		t.Fatal("a good signature was refused")
+	}
+	stored := 0
+	for i := range own.cache {
+		if own.cache[i].Load() != nil {
+			stored++
+		}
+	}
+	if stored != 1 {
+		t.Errorf("the node's cache has %d signatures, want the one that it has checked", stored)
+	}
+	if own.Verify(member.NodeID{1}, &public, message, &signature) {
+		t.Error("the key was accepted for another node")
+	}
+	if own.Verify(signer.ID(), &public, []byte("another record"), &signature) {
+		t.Error("the signature was accepted for another message")
+	}
+}
