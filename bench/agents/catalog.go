@@ -40,7 +40,7 @@ func Catalog() harness.Workload {
 			if i < owners {
 				own += services / owners
 			}
-			f.Add(fmt.Sprintf("resident memory with %d own services", own), "MB", float64(numberIn(a.proc("status"), "VmRSS:"))/1000)
+			f.Add(fmt.Sprintf("resident memory with %d own services", own), "MB", float64(a.Number("status", "VmRSS:"))/1000)
 		}
 		http, httpErr := c.last().askHTTP(ctx, passing)
 		dns, dnsErr := c.last().askDNS(ctx, "_web._tcp.service.consul SRV")

@@ -14,7 +14,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
@@ -251,25 +250,14 @@ func costOf(agents ...*agent) func() cost {
 
 func costSoFar(agents ...*agent) (sum cost) {
 	for _, a := range agents {
-		threads, _ := filepath.Glob(a.proc("task/*/schedstat"))
-		for _, name := range threads {
-			sum.cpu += time.Duration(numberIn(name, ""))
-		}
-		sum.disk += numberIn(a.proc("io"), "\nwrite_bytes:")
+		sum.cpu += a.CPU()
+		sum.disk += a.Number("io", "\nwrite_bytes:")
 	}
 	return sum
 }
 
 // proc returns the path of a file that Linux keeps about the process.
 func (a *agent) proc(name string) string { return fmt.Sprintf("/proc/%d/%s", a.Pid(), name) }
-
-// numberIn returns the number behind a label in a file of /proc; 0 if the thread or process is gone.
-func numberIn(file, label string) (n int64) {
-	text, _ := os.ReadFile(file)
-	_, rest, _ := strings.Cut(string(text), label)
-	_, _ = fmt.Sscan(rest, &n)
-	return n
-}
 
 // run runs a program to its end.
 func run(ctx context.Context, program string, args ...string) error {

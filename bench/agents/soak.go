@@ -265,7 +265,7 @@ func (u use) max(o use) use {
 // use leaves out what it cannot read, such as a file that a compaction has just deleted.
 func (a *agent) use() (u use) {
 	files, _ := os.ReadDir(a.proc("fd"))
-	u.memory, u.files = 1024*numberIn(a.proc("status"), "RssAnon:"), int64(len(files))
+	u.memory, u.files = 1024*a.Number("status", "RssAnon:"), int64(len(files))
 	_ = filepath.Walk(filepath.Join(a.dir, "data"), func(_ string, info fs.FileInfo, err error) error {
 		if err == nil {
 			u.disk += info.Size()

@@ -57,8 +57,7 @@ func (c *cluster) storm(ctx context.Context, f *harness.Figures, watchers int, s
 		return err
 	}
 	suspicions, errBefore := c.suspicions(ctx)
-	status := a.proc("status")
-	before := numberIn(status, "VmRSS:")
+	before := a.Number("status", "VmRSS:")
 	changing, stop := context.WithCancel(ctx)
 	changed := make(chan error)
 	go func() {
@@ -74,7 +73,7 @@ func (c *cluster) storm(ctx context.Context, f *harness.Figures, watchers int, s
 	f.Millis(name+"DNS, median", harness.Quantile(times, len(times), 0.5, 0))
 	f.Millis(name+"DNS, 99th percentile", harness.Quantile(times, len(times), 0.99, 0))
 	f.Add(name+"longest time between two runs of a check, at an interval of 1 s", "s", runs.note().Seconds())
-	f.Add(name+"memory that the changes add", "MB", float64(numberIn(status, "VmRSS:")-before)/1000)
+	f.Add(name+"memory that the changes add", "MB", float64(a.Number("status", "VmRSS:")-before)/1000)
 	after, errAfter := c.suspicions(ctx)
 	f.Count(name+"suspicions", after-suspicions)
 	_, errHerd := h.stop()

@@ -90,13 +90,12 @@ func (c *cluster) measure(ctx context.Context, path string, watchers, changes in
 	if err != nil {
 		return change{}, err
 	}
-	status := c.last().proc("status")
 	err = os.WriteFile(c.last().proc("clear_refs"), []byte("5"), 0o200) // forgets the peak
-	used, before := costOf(c.agents...), numberIn(status, "VmRSS:")
+	used, before := costOf(c.agents...), c.last().Number("status", "VmRSS:")
 	for i := 0; i < changes && err == nil; i++ {
 		err = h.after(func() error { return set(int(time.Now().UnixMicro())) })
 	}
-	out := change{used().cpu / time.Duration(changes), float64(numberIn(status, "VmHWM:")-before) / 1000, float64(h.size.Load()) / 1e6}
+	out := change{used().cpu / time.Duration(changes), float64(c.last().Number("status", "VmHWM:")-before) / 1000, float64(h.size.Load()) / 1e6}
 	_, failed := h.stop()
 	return out, errors.Join(err, failed)
 }

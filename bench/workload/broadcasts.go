@@ -23,7 +23,7 @@ type latency struct {
 func Latency() harness.Workload {
 	l := &latency{pause: 100 * time.Millisecond, drain: 2 * time.Second}
 	return messages(harness.Workload{
-		Name: "latency", About: "single broadcasts: time to all nodes, copies, bytes and CPU", Nodes: []int{16, 64, 100, 200}, Runs: 5,
+		Name: "latency", About: "many nodes in one process, single broadcasts: time to all nodes, copies and bytes", Nodes: []int{100, 200}, Runs: 5,
 		Flags: func(flags *flag.FlagSet) {
 			flags.UintVar(&l.broadcasts, "broadcasts", 20, "messages of each run")
 			flags.DurationVar(&l.idle, "idle", 3*time.Second, "how long to measure the idle cluster before")
@@ -61,7 +61,6 @@ func (l *latency) run(ctx context.Context, s *session, f *harness.Figures) error
 	f.Add("copies a node", "", harness.Per(use.copies, (s.nodes-1)*o.Broadcasts))
 	f.Add("datagrams a node", "", harness.Per(use.packets-spans*idle.packets, s.nodes*o.Broadcasts))
 	f.Add("traffic a node", "B", harness.Per(use.bytes-spans*idle.bytes, s.nodes*o.Broadcasts))
-	f.Add("CPU a delivery", "µs", harness.Per(use.cpuMicros-spans*idle.cpuMicros, t.delivered.Load()))
 	o.note(f)
 	return err
 }
@@ -84,7 +83,7 @@ const (
 func Rate() harness.Workload {
 	r := &rate{rates: []int{20, 35, 100, 300, 1000, 3000, 5000, 10000, 20000, 30000}}
 	return messages(harness.Workload{
-		Name: "rate", About: "one sender, faster by steps: the highest rate at which all arrives", Nodes: []int{16}, Runs: 5,
+		Name: "rate", About: "many nodes in one process, one sender: the highest rate at which all arrives", Nodes: []int{100}, Runs: 5,
 		Flags: func(flags *flag.FlagSet) {
 			harness.Numbers(flags, &r.rates, "rates", "messages a second of the steps", 1)
 			flags.DurationVar(&r.hold, "hold", 4*time.Second, "length of a step")
@@ -102,11 +101,9 @@ func (r *rate) run(ctx context.Context, s *session, f *harness.Figures) error {
 		if err != nil {
 			return err
 		}
-		delivered := t.delivered.Load()
 		p99 := s.p99(ctx, t)
 		o, at := t.outcome(), fmt.Sprintf("at %d/s: ", rate)
 		steps.Millis(at+"p99", p99)
-		steps.Add(at+"CPU a delivery", "µs", harness.Per(use.cpuMicros, delivered))
 		steps.Count(at+"missed by some node", o.Missed)
 		if o.Refused > 0 || p99 > p99Max || harness.Per(o.Broadcasts, use.seconds) < acceptedMin*float64(rate) {
 			break

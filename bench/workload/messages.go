@@ -94,20 +94,18 @@ func (s *session) phase(messages int) *tracker {
 	return t
 }
 
-// usage is what the cluster has used in some time.
-type usage struct{ seconds, cpuMicros, packets, bytes, copies float64 }
+// usage is what the cluster has used in some time. It has no CPU time, because the nodes share their wake-ups; see package processes.
+type usage struct{ seconds, packets, bytes, copies float64 }
 
 // during returns what the cluster uses while a function runs.
 func (s *session) during(do func() error) (usage, error) {
 	began, sent, copies := time.Now(), s.Traffic(), s.Copies()
-	before, beforeErr := benchcluster.ProcessorTime()
 	err := do()
-	after, afterErr := benchcluster.ProcessorTime()
 	sent = s.Traffic().Sub(sent)
 	return usage{
-		time.Since(began).Seconds(), float64((after - before).Microseconds()),
+		time.Since(began).Seconds(),
 		float64(sent.Packets), float64(sent.Bytes + sent.StreamBytes), float64(s.Copies() - copies),
-	}, errors.Join(beforeErr, err, afterErr)
+	}, err
 }
 
 // send publishes a message of a phase, and reports whether the system took it.
