@@ -2,6 +2,7 @@
 // for streams, on one port number.
 //
 // One system call moves one datagram. Sending and receiving allocate nothing.
+// On Linux these calls bypass the Go scheduler, so that a datagram wakes fewer threads.
 //
 // Batched calls (sendmmsg, recvmmsg) save only a quarter of the cost of sending,
 // since most of the kernel's work is per packet, and a node seldom sends more
@@ -24,6 +25,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/rawudp"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/transport/internal/backoff"
@@ -81,6 +83,7 @@ type packetConn interface {
 type Transport struct {
 	packets  packetConn
 	raw      syscall.RawConn // of packets
+	direct   rawudp.Conn     // for packets; nil if the system has none
 	patience patience
 	streams  *tcp.Endpoint
 	buffers  Buffers
@@ -194,19 +197,37 @@ func (t *Transport) Buffers() Buffers { return t.buffers }
 func (t *Transport) Send(to netip.AddrPort, packet []byte) error {
 	err := transport.CheckSend(to, packet)
 	if err == nil {
-		err = t.patience.renew()
-	}
-	if err == nil {
-		_, err = t.packets.WriteToUDPAddrPort(packet, to)
+		err = t.write(to, packet)
 	}
 	return t.counters.Send(len(packet), err)
+}
+
+// write sets a deadline only if the datagram may have to wait, because the deadline's timer wakes the process.
+func (t *Transport) write(to netip.AddrPort, packet []byte) error {
+	if t.direct != nil {
+		if done, err := t.direct.TrySend(to, packet); done {
+			return err
+		}
+	}
+	if err := t.patience.renew(); err != nil {
+		return err
+	}
+	_, err := t.packets.WriteToUDPAddrPort(packet, to)
+	return err
+}
+
+func (t *Transport) read(b, oob []byte) (n, oobn, flags int, from netip.AddrPort, err error) {
+	if t.direct != nil {
+		return t.direct.ReadMsg(b, oob)
+	}
+	return t.packets.ReadMsgUDPAddrPort(b, oob)
 }
 
 // Receive waits for a datagram; see [transport.Transport].
 func (t *Transport) Receive(buf []byte) (int, netip.AddrPort, error) {
 	delay := backoff.Delay{Min: readRetryMin, Max: readRetryMax}
 	for {
-		n, stamped, flags, from, err := t.packets.ReadMsgUDPAddrPort(buf, t.control[:cap(t.control)])
+		n, stamped, flags, from, err := t.read(buf, t.control[:cap(t.control)])
 		t.control = t.control[:max(stamped, 0)]
 		from = transport.Unmap(from)
 		errno, _ := errors.AsType[syscall.Errno](err) // otherwise 0, which is no error's number
@@ -277,7 +298,7 @@ func (t *Transport) tune(conn *net.UDPConn, c Config) error {
 	// ask tries smaller and smaller ones, down to tooLittle.
 	ask(conn.SetReadBuffer, c.ReceiveBuffer)
 	ask(conn.SetWriteBuffer, c.SendBuffer)
-	t.raw = raw
+	t.raw, t.direct = raw, rawudp.New(conn)
 	var optErr error
 	err = raw.Control(func(fd uintptr) {
 		force(fd, c)
