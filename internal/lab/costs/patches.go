@@ -65,9 +65,15 @@ func digest(public, message []byte) []byte {
 	},
 }
 
-// treePatches apply to the measured code. The nodes of a process share a cache of good signatures, which would
+// treePatches returns the patches for the measured code in a directory. The nodes of a process share a cache of good signatures, which would
 // hide the checks of all but one of them.
-var treePatches = []patch{{file: "seal/identity.go", old: "slot.Store(&kept)", new: "_, _ = slot, kept"}}
+func treePatches(root string) []patch {
+	file := "internal/sigcache/sigcache.go"
+	if _, err := os.Stat(filepath.Join(root, file)); err != nil {
+		file = "seal/identity.go" // up to release 0.8
+	}
+	return []patch{{file: file, old: "slot.Store(&kept)", new: "_, _ = slot, kept"}}
+}
 
 // overlay has the patched text of files, by path.
 type overlay map[string]string
