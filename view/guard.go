@@ -15,6 +15,7 @@ import (
 // its services, for nothing. So members that were declared dead together are held for a while;
 // see [Member.Held]. Only members whose standing is silent are missing. A member that was once
 // dropped, because it died alone, was abandoned or was flapping, is never held until it has returned.
+// If its death counts toward the suspicion, it is still a [Member.LastResort].
 //
 // A Guard belongs to the driver of a machine, which calls [Guard.Look] when members have
 // changed, and at the time that Look has returned. The zero value of a field means its default.
@@ -34,6 +35,8 @@ type Guard struct {
 	ended time.Time     // end of the last suspicion; members that went missing before it count as dead
 	lost  int
 	held  map[member.NodeID]bool
+	// counted are the dead members that count toward the suspicion, whether they are held or dropped.
+	counted map[member.NodeID]bool
 	// dropped are the members that [Member.Discovered] leaves out, apart from those that have left.
 	dropped map[member.NodeID]bool
 	// disputed are the dropped members that another node might hold, as of the last look.
@@ -128,11 +131,11 @@ func (g *Guard) decide(now time.Time, present int, absent []absentee) (changed b
 	}
 	if c.lost == 0 || !now.Before(end) {
 		changed = g.lost > 0
-		g.began, g.ended, g.lost, g.held = time.Time{}, now, 0, nil
+		g.began, g.ended, g.lost, g.held, g.counted = time.Time{}, now, 0, nil, nil
 		return changed, time.Time{}
 	}
-	changed = c.lost != g.lost || !maps.Equal(c.held, g.held)
-	g.lost, g.held = c.lost, c.held
+	changed = c.lost != g.lost || !maps.Equal(c.held, g.held) || !maps.Equal(c.dead, g.counted)
+	g.lost, g.held, g.counted = c.lost, c.held, c.dead
 	return changed, end
 }
 
@@ -162,13 +165,15 @@ type tally struct {
 	missing int // of these, the members that went silent after the last suspicion
 	lost    int // of these, unreachable or dead
 	fresh   int // of these, not dropped
-	held    map[member.NodeID]bool
+
+	dead map[member.NodeID]bool // the lost members that are dead
+	held map[member.NodeID]bool // of these, not dropped
 }
 
 // count counts the silent members for a suspicion that begins at some time. A dead member counts if it died at most a
 // minute before that, or later.
 func (g *Guard) count(began time.Time, absent []absentee) tally {
-	c := tally{held: make(map[member.NodeID]bool)}
+	c := tally{dead: make(map[member.NodeID]bool), held: make(map[member.NodeID]bool)}
 	for _, a := range absent {
 		recent := a.since.After(g.ended)
 		diedEarlier := a.dead && (!recent || began.Sub(a.since) >= atOnce)
@@ -184,6 +189,9 @@ func (g *Guard) count(began time.Time, absent []absentee) tally {
 			continue
 		}
 		c.lost++
+		if a.dead {
+			c.dead[a.id] = true
+		}
 		if g.dropped[a.id] {
 			continue
 		}

@@ -44,6 +44,7 @@ func (l Lens) Load(member.Time, *catchup.Machine, bool, []string, func(core.Inpu
 }
 
 func (l Lens) show(v *core.View) Member {
+	isGuarded := l.Guard != nil && v.Claim.State == member.Dead && v.Standing == member.Silent
 	return Member{
 		ID: v.ID, Name: string(v.Name), State: v.Claim.State, Standing: v.Standing,
 		Epoch: uint64(v.Claim.Epoch), Incarnation: uint64(v.Claim.Incarnation),
@@ -52,7 +53,7 @@ func (l Lens) show(v *core.View) Member {
 		Unreachable: v.Unreachable, Abandoned: v.Abandoned, Flapping: v.Flapping, Degraded: l.Machine.Degraded(v),
 		Confirmed: v.Confirmed, Crashed: v.Crashed, MetaOverdue: l.Machine.MetaOverdue(v.ID),
 		Lapsed: v.Claim.State == member.Left && v.Record.Claim().State != member.Left && v.By.IsZero(),
-		Held:   l.Guard != nil && v.Claim.State == member.Dead && v.Standing == member.Silent && l.Guard.Holds(v.ID),
+		Held:   isGuarded && l.Guard.Holds(v.ID), LastResort: isGuarded && l.Guard.counted[v.ID],
 	}
 }
 

@@ -58,6 +58,9 @@ type Member struct {
 	// Held is set for a dead member that went missing together with so many others that a cut of
 	// the network is more likely; see [Guard]. A member that has crashed is never held.
 	Held bool
+	// LastResort is set for a dead member that is held, or that would be held if it had not been dropped just before
+	// the others went missing. Its keys have moved in that case, but its services may still be running.
+	LastResort bool
 	// MetaOverdue is set while this node knows that it lacks metadata of the member, and has not got
 	// it for some seconds. What it has may be outdated.
 	MetaOverdue bool
@@ -83,7 +86,7 @@ func (m *Member) Equal(o *Member) bool {
 		m.Since.Equal(o.Since) && m.Accuser == o.Accuser && m.NameConflict == o.NameConflict &&
 		m.Zone == o.Zone && m.Unreachable == o.Unreachable && m.Abandoned == o.Abandoned && m.Degraded == o.Degraded &&
 		m.Confirmed == o.Confirmed && m.Crashed == o.Crashed && m.Lapsed == o.Lapsed && m.MetaOverdue == o.MetaOverdue &&
-		m.Flapping == o.Flapping && m.Held == o.Held && m.Self == o.Self
+		m.Flapping == o.Flapping && m.Held == o.Held && m.LastResort == o.LastResort && m.Self == o.Self
 }
 
 // Live reports whether the member is expected to answer: alive or suspect.

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // Each partition ends in deaths. A single member that is cut off again and again counts as flapping, and
@@ -78,5 +80,29 @@ func TestInstancesAreALastResortWhileTheirNewsIsStuck(t *testing.T) {
 		}
 		c.partition(0)
 		c.await("the news", func() bool { return len(c.status("large")) == 1 && len(c.status("web")) == 2 && c.Held() == 0 })
+	})
+}
+
+// On the smaller side of a partition, the first deaths can come before the node suspects a partition.
+func TestAMemberThatDiedJustBeforeAPartitionIsALastResortButGetsNoKeys(t *testing.T) {
+	testsize.Large(t)
+	inCluster(t, 7, func(t *testing.T, c *cluster) {
+		c.must(c.all[6].Register(Registration{Service: Service{Name: "db"}}, false))
+		c.await("the instance", func() bool { return len(c.status("db")) == 1 })
+		c.partition(6)
+		c.await("the first death", func() bool { return c.nodes[0].Stats().Dead == 1 && len(c.status("db")) == 0 })
+		c.partition(4)
+		c.await("the other deaths", func() bool { return c.nodes[0].Stats().Dead == 3 })
+		c.pass(time.Minute)
+		if a := c.Service("db"); a.Held != 1 {
+			t.Errorf("the only db is not a last resort: %+v", a)
+		}
+		if m, _ := c.nodes[0].Lookup("node-7"); m.Live() || m.Held || len(c.nodes[0].LiveMembers()) != 6 {
+			t.Errorf("the first dead member is %+v, and %d members get keys, want 6", m, len(c.nodes[0].LiveMembers()))
+		}
+		c.pass(10 * time.Minute)
+		if got := c.status("db"); len(got) != 0 {
+			t.Errorf("after the hold, the db is still offered: %v", got)
+		}
 	})
 }

@@ -43,7 +43,7 @@ func (d *discovery) look(slot int, out *services.Output) {
 		inDoubt := m.Unreachable || m.MetaOverdue
 		return offers.Standing{
 			Version: d.version(slot, owner), Known: known, Reachable: m.Self || known && m.Live() && !inDoubt,
-			Suspected: m.Confirmed, Doubted: m.Held || m.Live() && inDoubt && !m.Abandoned, Namesake: d.isNamesake(owner),
+			Suspected: m.Confirmed, Doubted: m.LastResort || m.Live() && inDoubt && !m.Abandoned, Namesake: d.isNamesake(owner),
 			Rebuilt: d.isRebuilt(owner, a.LookupID),
 		}
 	})

@@ -210,7 +210,8 @@ type rest struct {
 	state                                              member.State
 	standing                                           member.Standing
 	confirmed, unreachable, abandoned, crashed, lapsed bool
-	conflict, flapping, held, metaOverdue, self        bool
+	conflict, flapping, metaOverdue, self              bool
+	held, lastResort                                   bool
 }
 
 // rowOf returns the row of a member with this record.
@@ -220,7 +221,7 @@ func rowOf(record wire.SignedRecord, m *view.Member) row {
 		rest: unique.Make(rest{
 			accuser: m.Accuser, zone: m.Zone, degraded: m.Degraded, scope: m.Addr.Addr().Zone(), state: m.State, conflict: m.NameConflict,
 			unreachable: m.Unreachable, abandoned: m.Abandoned, crashed: m.Crashed, flapping: m.Flapping, held: m.Held, self: m.Self,
-			confirmed: m.Confirmed, metaOverdue: m.MetaOverdue, standing: m.Standing, lapsed: m.Lapsed,
+			confirmed: m.Confirmed, metaOverdue: m.MetaOverdue, standing: m.Standing, lapsed: m.Lapsed, lastResort: m.LastResort,
 		}),
 	}
 }
@@ -233,7 +234,7 @@ func (r *row) member() view.Member {
 		ID: r.record.ID(), Name: string(r.record.Name()), State: s.state, Epoch: uint64(claim.Epoch), Incarnation: uint64(claim.Incarnation),
 		Addr: v.Addr, Addrs: v.Addrs(), Since: time.Unix(0, r.since), Accuser: s.accuser, NameConflict: s.conflict, Zone: s.zone,
 		Unreachable: s.unreachable, Abandoned: s.abandoned, Crashed: s.crashed, Degraded: s.degraded, Flapping: s.flapping, Held: s.held, Self: s.self,
-		Confirmed: s.confirmed, MetaOverdue: s.metaOverdue, Standing: s.standing, Lapsed: s.lapsed,
+		Confirmed: s.confirmed, MetaOverdue: s.metaOverdue, Standing: s.standing, Lapsed: s.lapsed, LastResort: s.lastResort,
 	}
 }
 
