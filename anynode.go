@@ -19,8 +19,9 @@ import (
 type AnyNode interface {
 	Self() Member
 	Members() []Member
+	// LiveMembers includes the dead members that are held. To choose where to send a request, skip the members
+	// that have Held set, as [Node.AvailableMembers] does.
 	LiveMembers() []Member
-	AvailableMembers() []Member
 	Lookup(name string) (Member, bool)
 	LookupID(id member.NodeID) (Member, bool)
 	HandleEvents(ctx context.Context, f func(context.Context, Event))

@@ -20,8 +20,8 @@ const askTimeout = 2 * time.Second
 
 // others returns the names of the other members that can take a request.
 func others(node hearsay.AnyNode) (names []string) {
-	for _, m := range node.AvailableMembers() {
-		if !m.Self {
+	for _, m := range node.LiveMembers() {
+		if !m.Self && !m.Held {
 			names = append(names, m.Name)
 		}
 	}

@@ -96,7 +96,7 @@ func (b *Board) Update() {
 // gather returns the newest flag of each name.
 func (b *Board) gather() map[string]Flag {
 	newest := make(map[string]Flag)
-	for _, owner := range b.node.AvailableMembers() {
+	for _, owner := range b.node.LiveMembers() {
 		for key, text := range b.node.MetaOf(owner.ID) {
 			name, isFlag := strings.CutPrefix(key, prefix)
 			f, valid := decode(owner.ID, text)

@@ -55,7 +55,8 @@ func TestProgramsOfEveryReleaseCompile(t *testing.T) {
 		t.Fatal(err)
 	}
 	present, found := load(t, "../.."), make(map[string]bool)
-	for _, name := range strings.Fields(string(names)) {
+	releases := strings.Fields(string(names))
+	for i, name := range releases {
 		source := t.TempDir()
 		if out, err := exec.CommandContext(t.Context(), "../release", source, name).CombinedOutput(); err != nil {
 			if os.Getenv("CI") != "true" {
@@ -66,8 +67,9 @@ func TestProgramsOfEveryReleaseCompile(t *testing.T) {
 		compare(t, load(t, source), present, func(path, message string) {
 			change := strings.TrimPrefix(path, "github.com/hearsay-gossip/") + ": " + message
 			found[change] = true
-			// Since its first release, the comment of AnyNode says that it may gain methods.
-			grown := strings.HasPrefix(change, "hearsay: AnyNode.") && strings.HasSuffix(change, ": added")
+			// Earlier releases added methods to AnyNode, as its comment allows. It must gain no more, because a
+			// generated mock would no longer compile.
+			grown := i < len(releases)-1 && strings.HasPrefix(change, "hearsay: AnyNode.") && strings.HasSuffix(change, ": added")
 			if corrections[change] == "" && !grown {
 				t.Errorf("since %s: %s", name, change)
 			}

@@ -61,9 +61,15 @@ func metaOf(s *story, host int) map[string][]byte {
 	return meta
 }
 
+// anyNode is a real or a simulated node.
+type anyNode interface {
+	hearsay.AnyNode
+	AvailableMembers() []hearsay.Member
+}
+
 // program is one run of a program that embeds a node.
 type program struct {
-	hearsay.AnyNode
+	anyNode
 
 	w        *world
 	host     int
@@ -101,8 +107,8 @@ type inbox struct {
 }
 
 // begin does all that a program does before its node hears from others.
-func (p *program) begin(node hearsay.AnyNode, follow func(changed func(before, after *ring.Ring)) *ring.Keeper) {
-	p.AnyNode, p.facts, p.services = node, node.Facts("app"), must(discover.Of(node))
+func (p *program) begin(node anyNode, follow func(changed func(before, after *ring.Ring)) *ring.Keeper) {
+	p.anyNode, p.facts, p.services = node, node.Facts("app"), must(discover.Of(node))
 	p.keeper = follow(p.onRing)
 	p.subscribe()
 	p.followDrops()

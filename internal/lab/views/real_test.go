@@ -123,7 +123,7 @@ func (h *realHosts) run(p *program, name string, f func()) {
 }
 
 func (h *realHosts) stop(p *program, verb string) {
-	node := p.AnyNode.(*hearsay.Node)
+	node := p.anyNode.(*hearsay.Node)
 	switch verb {
 	case leave:
 		_ = node.Shutdown(p.ctx) // it fails behind a partition

@@ -35,7 +35,7 @@ func playSimulated(t *testing.T, s story) map[string]string {
 	return w.broken
 }
 
-func nodeOf(p *program) *sim.Node { return p.AnyNode.(*sim.Node) }
+func nodeOf(p *program) *sim.Node { return p.anyNode.(*sim.Node) }
 
 func (h *simulatedHosts) start(p *program) {
 	index := p.host
