@@ -45,8 +45,8 @@
 // the end of such a hold counts as a change.
 //
 // There is one exception. If a member is flapping, which means that it was declared dead several times within
-// minutes, the other nodes delay its return to their rings by one to sixteen minutes. The member is on its own
-// ring meanwhile.
+// minutes, the other nodes delay its return to their rings by one to sixteen minutes. Meanwhile the member is on its
+// own ring, and on the rings of nodes that have started since.
 //
 // # Design
 //

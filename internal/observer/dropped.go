@@ -42,6 +42,7 @@ type mark uint64
 // lists tracks the published lists of dropped members.
 type lists struct {
 	authors map[member.NodeID]bool // the members that may have a list, including this node
+	marks   map[mark]bool          // what the lists named at the last look
 	turn    time.Time              // when this node publishes its list; zero if the published lists are enough
 	write   core.Input             // see [Observer.Write]
 }
@@ -98,20 +99,32 @@ func (o *Observer) adoptDrops() map[mark]bool {
 // publishDrops writes or deletes this node's list as needed. It returns when to call it again; zero means never.
 func (o *Observer) publishDrops(now time.Time, published map[mark]bool) (next time.Time) {
 	l := &o.guard.lists
-	list, isMissing := []byte{listMarker}, false
+	list := []byte{listMarker}
+	var isMissing, hasVanished bool
 	disputed := hinge.Open(o.lens.Guard).Disputed(o.lens.Guard)
 	for _, id := range disputed[:min(len(disputed), marksMax)] {
 		v, _ := o.lens.Machine.Lookup(id)
 		m := o.markOf(&v)
-		list, isMissing = binary.BigEndian.AppendUint64(list, uint64(m)), isMissing || !published[m]
+		list = binary.BigEndian.AppendUint64(list, uint64(m))
+		if !published[m] {
+			isMissing = true
+			hasVanished = hasVanished || l.marks[m]
+		}
+	}
+	l.marks = published
+	// A list vanishes when its author stops. In a rolling restart, the other nodes may all stop before their turn, so the
+	// first of them does not wait. New drops do wait, so that the deaths of one failure share a list.
+	isDue := hasVanished && o.rank() == 0
+	if !l.turn.IsZero() && !now.Before(l.turn) {
+		isDue = true
 	}
 	switch {
 	case !isMissing:
 		l.turn = time.Time{}
+	case isDue:
+		l.turn, l.write = time.Time{}, &core.Put{Key: wire.DroppedKey, Value: list}
 	case l.turn.IsZero():
 		l.turn = now.Add(listTurn * time.Duration(1+bits.Len(o.rank())))
-	case !now.Before(l.turn):
-		l.turn, l.write = time.Time{}, &core.Put{Key: wire.DroppedKey, Value: list}
 	}
 	if !l.authors[o.lens.ID] {
 		return l.turn
@@ -122,12 +135,16 @@ func (o *Observer) publishDrops(now time.Time, published map[mark]bool) (next ti
 	return earliest(l.turn, now.Add(listReview))
 }
 
-// rank returns how many members that are alive have a lower ID than this node.
-func (o *Observer) rank() (lower uint) {
+// rank returns how many members that are alive have started before this node. A member that has just restarted knows
+// the least about past failures, so its turn comes last.
+func (o *Observer) rank() (earlier uint) {
+	self := o.lens.Machine.Member(0)
 	for i := range o.lens.Machine.Len() {
-		if v := o.lens.Machine.Member(i); v.Claim.State == member.Alive && v.ID.Compare(o.lens.ID) < 0 {
-			lower++
+		v := o.lens.Machine.Member(i)
+		order := cmp.Or(cmp.Compare(v.Claim.Epoch, self.Claim.Epoch), v.ID.Compare(self.ID))
+		if v.Claim.State == member.Alive && order < 0 {
+			earlier++
 		}
 	}
-	return lower
+	return earlier
 }

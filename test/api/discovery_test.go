@@ -87,6 +87,46 @@ func TestANewNodeHoldsWhomTheOthersHold(t *testing.T) {
 	})
 }
 
+// Two of five hosts are lost one after the other. Each survivor then restarts as soon as the one before is ready.
+func TestARollingRestartBringsNoDroppedMemberBack(t *testing.T) {
+	testsize.Medium(t)
+	for _, isGraceful := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			v := newVirtual(t)
+			var last atomic.Int32 // the highest host that has power
+			last.Store(5)
+			v.network = mem.NewNetwork(mem.Options{Ignore: func(_, to netip.AddrPort) bool { return to.Compare(addrOf(int(last.Load()))) > 0 }})
+			nodes := v.cluster(5)
+			for _, i := range []int32{4, 3} {
+				last.Store(i)
+				closeNode(t, nodes[i])
+				time.Sleep(70 * time.Second)
+			}
+			for restart := range 9 {
+				i := restart % 3
+				if !isGraceful {
+					closeNode(t, nodes[i])
+				} else if err := nodes[i].Shutdown(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				nodes[i] = v.start(i+1, func(c *Config) { c.Seeds = []string{addrOf((i+1)%3 + 1).String()} })
+				if err := nodes[i].WaitReady(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				if held := nodes[i].Discovery().Held(); held > 0 && isGraceful {
+					t.Errorf("after restart %d, the node is ready and holds %d members", restart, held)
+				}
+				time.Sleep(200 * time.Millisecond)
+			}
+			for _, n := range nodes[:3] {
+				if held := n.Discovery().Held(); held > 0 {
+					t.Errorf("after the restarts (graceful: %v), %s holds %d members", isGraceful, n.Self().Name, held)
+				}
+			}
+		})
+	}
+}
+
 // Two of six processes end, and their hosts refuse connections.
 func TestDiscoveryLeavesOutWhoCrashed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
