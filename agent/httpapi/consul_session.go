@@ -83,9 +83,9 @@ func (b *backend) endSessionsOf(w http.ResponseWriter, r *http.Request, node str
 }
 
 // endSessionsOfRetired destroys the sessions of a retired member that would never expire. The others stay, because the
-// member may be cut off only from gossip, and they expire if it is not.
-func (b *backend) endSessionsOfRetired(w http.ResponseWriter, r *http.Request, name string) {
-	b.endSessionsOf(w, r, name, (*locks.Store).DestroyEndlessOf)
+// member may be cut off only from gossip, and they expire if it is not. It reports whether it has destroyed any.
+func (b *backend) endSessionsOfRetired(w http.ResponseWriter, r *http.Request, name string) bool {
+	return b.endSessionsOf(w, r, name, (*locks.Store).DestroyEndlessOf)
 }
 
 // list returns all sessions, or those with the {id} or the {node} of the path.

@@ -128,8 +128,8 @@ func (h *hearsayMembers) retire(w http.ResponseWriter, r *http.Request, req api.
 	err = h.retireMember(r.Context(), req.Member)
 	if err == nil {
 		h.endSessionsOfRetired(w, r, name)
-	} else if m.State == member.Left && h.etcd != nil {
-		addProblem(w, "if the node has sessions without a TTL and without checks, deregister it to end them")
+	} else if m.State == member.Left && h.endSessionsOfRetired(w, r, name) {
+		err = nil // a graceful stop ends no sessions, so the request has had something to do
 	}
 	return reply(w, struct{}{}, err)
 }

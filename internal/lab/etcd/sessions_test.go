@@ -129,7 +129,10 @@ func TestForceLeaveEndsTheSessionsThatWouldNeverExpire(t *testing.T) {
 	for id, want := range map[string]string{own: `^200 \[\]$`, given: `^200 \[\]$`, expiring: expiring, other: other} {
 		a.want("GET session/info/"+id, "", want)
 	}
-	a.want("POST hearsay/retire", `{"member":"b"}`, "^409.*deregister it")
+	later := a.session(`{"Node":"b","Checks":[]}`)
+	a.want("POST hearsay/retire", `{"member":"b"}`, "^200") // as the command does, for a member that has left
+	a.want("GET session/info/"+later, "", `^200 \[\]$`)
+	a.want("POST hearsay/retire", `{"member":"b"}`, "^409")
 	c.Members[0].Kill()
 	a.want("PUT agent/force-leave/b", "", "^200.*may still have sessions")
 }
