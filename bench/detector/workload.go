@@ -13,8 +13,10 @@ import (
 	"cmp"
 	"context"
 	"flag"
+	"fmt"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -34,18 +36,23 @@ const (
 func Workload() harness.Workload {
 	var seed uint64
 	var quick bool
+	var variants []string
 	return harness.Workload{
 		Name: "detector", About: "failure detection under faults, in virtual time", Systems: systems(), Cases: rowNames(), Virtual: true,
 		Flags: func(flags *flag.FlagSet) {
 			flags.Uint64Var(&seed, "seed", 1, "random seed of the fault schedules")
 			flags.BoolVar(&quick, "quick", false, "fewer trials and smaller clusters")
+			flags.Func("variants", "only these `strengths` of the faults that have several, such as 20s,30% (default: all)", func(text string) error {
+				variants = strings.Split(text, ",")
+				return checkVariants(variants)
+			})
 		},
 		Jobs: func(p harness.Plan) (all []harness.Job) {
 			for _, name := range p.Cases {
 				r, _ := rowOf(name)
 				all = append(all, r.jobs(p, quick)...)
 			}
-			return all
+			return onlyVariants(all, variants)
 		},
 		Measure: func(_ context.Context, h harness.Job, f *harness.Figures) (err error) {
 			debug.SetGCPercent(garbage)
@@ -84,6 +91,33 @@ func (r row) jobs(p harness.Plan, quick bool) (all []harness.Job) {
 		}
 	}
 	return all
+}
+
+// spelled returns a label as the command line spells it.
+func spelled(label string) string { return strings.ReplaceAll(label, " ", "") }
+
+// checkVariants returns an error for a name that no row has.
+func checkVariants(names []string) error {
+	var known []string
+	for _, r := range rows() {
+		for _, label := range r.labels() {
+			if name := spelled(label); name != "" && !slices.Contains(known, name) {
+				known = append(known, name)
+			}
+		}
+	}
+	if slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(known, name) }) {
+		return fmt.Errorf("want some of %s", strings.Join(known, ","))
+	}
+	return nil
+}
+
+// onlyVariants removes the jobs of the variants that are not named, unless none is.
+func onlyVariants(jobs []harness.Job, names []string) []harness.Job {
+	return slices.DeleteFunc(jobs, func(j harness.Job) bool {
+		_, label, _ := strings.Cut(j.Case, " ")
+		return len(names) > 0 && label != "" && !slices.Contains(names, spelled(label))
+	})
 }
 
 // inBubble calls f in the virtual time of testing/synctest, once in a process. If f fails, or leaves

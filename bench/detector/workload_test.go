@@ -47,6 +47,24 @@ func TestOneCommandMeasuresBoth(t *testing.T) {
 	}
 }
 
+func TestVariantsSelectStrengthsOfAFault(t *testing.T) {
+	var table strings.Builder
+	run := func(variants string) error {
+		args := strings.Fields("detector -cases storm,alone,loss -systems hearsay -nodes 6 -runs 1 -variants " + variants)
+		return harness.Run(t.Context(), []harness.Workload{Workload()}, args, &table, io.Discard)
+	}
+	if err := run("45s,30%"); err != nil {
+		t.Fatal(err)
+	}
+	got := regexp.MustCompile(`[^|]*, 6 nodes`).FindAllString(table.String(), -1)
+	if want := " storm, 6 nodes alone 45s, 6 nodes loss 30 %, 6 nodes"; strings.Join(got, "") != want {
+		t.Errorf("got the tables %q, want %q", got, want)
+	}
+	if err := run("31%"); err == nil || !strings.Contains(err.Error(), "30%") {
+		t.Errorf("an unknown variant: got %v, want a list of the known ones", err)
+	}
+}
+
 // A trial that fails, or leaves a goroutine of memberlist behind, fails its
 // process, says why, and prints no figures.
 func TestAFailedBubbleFailsItsProcess(t *testing.T) {
