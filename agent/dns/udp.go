@@ -41,7 +41,7 @@ type sender struct {
 }
 
 func newPackets(conn *net.UDPConn) *packets {
-	p := &packets{conn: conn, direct: rawudp.New(conn), wildcard: conn.LocalAddr().(*net.UDPAddr).IP.IsUnspecified()}
+	p := &packets{conn: conn, direct: rawudp.New(conn, "udp"), wildcard: conn.LocalAddr().(*net.UDPAddr).IP.IsUnspecified()}
 	_, _ = conn.SetReadBuffer(socketBuffer), conn.SetWriteBuffer(socketBuffer)
 	if p.wildcard { // a socket may have one family only, and some systems have neither option
 		_ = ipv4.NewPacketConn(conn).SetControlMessage(ipv4.FlagDst|ipv4.FlagInterface, true)

@@ -16,11 +16,12 @@ import (
 
 // direct implements [Conn].
 type direct struct {
-	conn  *net.UDPConn
-	raw   syscall.RawConn
-	inet6 bool // the family of the socket
-	in    reading
-	out   sending
+	conn    *net.UDPConn
+	raw     syscall.RawConn
+	network string // for errors
+	inet6   bool   // the family of the socket
+	in      reading
+	out     sending
 }
 
 // reading has the arguments and results of recvmsg. Only the goroutine that receives uses it.
@@ -43,13 +44,14 @@ type sending struct {
 	errno  syscall.Errno
 }
 
-// New returns the [Conn] of a socket, or nil if the caller must use package net.
-func New(conn *net.UDPConn) Conn {
+// New returns the [Conn] of a socket, or nil if the caller must use package net. network is the name with which the
+// socket was opened, such as "udp4".
+func New(conn *net.UDPConn, network string) Conn {
 	raw, err := conn.SyscallConn()
 	if err != nil {
 		return nil
 	}
-	d := &direct{conn: conn, raw: raw, inet6: conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Is6()}
+	d := &direct{conn: conn, raw: raw, network: network, inet6: conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Is6()}
 	d.in.call, d.out.call = d.in.recvmsg, d.out.sendto
 	return d
 }
@@ -70,7 +72,7 @@ func (d *direct) ReadMsg(b, oob []byte) (n, oobn, flags int, from netip.AddrPort
 		return 0, 0, 0, from, err
 	}
 	if in.errno != 0 {
-		return 0, 0, 0, from, &net.OpError{Op: "read", Net: "udp", Source: d.conn.LocalAddr(), Err: os.NewSyscallError("recvmsg", in.errno)}
+		return 0, 0, 0, from, &net.OpError{Op: "read", Net: d.network, Source: d.conn.LocalAddr(), Err: os.NewSyscallError("recvmsg", in.errno)}
 	}
 	return int(in.size), int(in.head.Controllen), int(in.head.Flags), in.from.addrPort(&in.zones), nil
 }
@@ -103,7 +105,7 @@ func (d *direct) TrySend(to netip.AddrPort, packet []byte) (done bool, err error
 		return false, nil
 	case out.errno != 0:
 		return true, &net.OpError{
-			Op: "write", Net: "udp", Source: d.conn.LocalAddr(), Addr: net.UDPAddrFromAddrPort(to),
+			Op: "write", Net: d.network, Source: d.conn.LocalAddr(), Addr: net.UDPAddrFromAddrPort(to),
 			Err: os.NewSyscallError("sendto", out.errno),
 		}
 	}

@@ -5,4 +5,4 @@ package rawudp
 import "net"
 
 // New returns nil, because this system must use package net.
-func New(*net.UDPConn) Conn { return nil }
+func New(*net.UDPConn, string) Conn { return nil }

@@ -3,7 +3,7 @@
 // process more CPU time than the datagram does.
 //
 // It works only on Linux, and not on 386 and s390x, which had no separate system calls for sockets before Linux 4.3.
-// The tests of package udp run on this package and on package net alike.
+// Package udp runs its conformance tests, and those of addresses, errors and closing, both on this package and on package net.
 package rawudp
 
 import "net/netip"

@@ -51,12 +51,19 @@ func isolate(t *testing.T) {
 	configure(t, "ip link set lo up")
 }
 
-// configure runs a command of iproute2 in the namespace of [isolate].
+// configure runs a command of iproute2 in the namespace of [isolate]. It skips the test only if the program is
+// missing or lacks the right.
 func configure(t *testing.T, command string) {
 	t.Helper()
 	words := strings.Fields(command)
-	if out, err := exec.CommandContext(t.Context(), words[0], words[1:]...).CombinedOutput(); err != nil {
+	cmd := exec.CommandContext(t.Context(), words[0], words[1:]...)
+	cmd.Env = append(os.Environ(), "LC_ALL=C")
+	out, err := cmd.CombinedOutput()
+	if errors.Is(err, exec.ErrNotFound) || strings.Contains(string(out), "Operation not permitted") {
 		t.Skipf("%s: %v: %s", command, err, out)
+	}
+	if err != nil {
+		t.Fatalf("%s: %v: %s", command, err, out)
 	}
 }
 
@@ -147,6 +154,18 @@ func TestSendReportsAMissingRoute(t *testing.T) {
 		}
 		if got := tr.Stats().SendErrors; got != 1 {
 			t.Errorf("SendErrors = %d, want 1", got)
+		}
+	})
+}
+
+func TestErrorsNameTheNetworkOfTheSocket(t *testing.T) {
+	onBothPaths(t, func(t *testing.T, open opener) {
+		isolate(t)
+		for bind, want := range map[string]string{"0.0.0.0:0": "udp4", ":0": "udp"} {
+			err := open(t, bind).Send(peer, []byte("x"))
+			if op, ok := errors.AsType[*net.OpError](err); !ok || op.Net != want {
+				t.Errorf("bound to %s: Send = %v, want an error of %s", bind, err, want)
+			}
 		}
 	})
 }

@@ -119,6 +119,7 @@ func (c Config) Listen(ctx context.Context, bind string) (*Transport, error) {
 	}
 	t := &Transport{
 		packets:     conn,
+		direct:      rawudp.New(conn, tcp.Network("udp", bind)),
 		patience:    patience{extend: conn.SetWriteDeadline},
 		streams:     streams,
 		counters:    counters,
@@ -298,7 +299,7 @@ func (t *Transport) tune(conn *net.UDPConn, c Config) error {
 	// ask tries smaller and smaller ones, down to tooLittle.
 	ask(conn.SetReadBuffer, c.ReceiveBuffer)
 	ask(conn.SetWriteBuffer, c.SendBuffer)
-	t.raw, t.direct = raw, rawudp.New(conn)
+	t.raw = raw
 	var optErr error
 	err = raw.Control(func(fd uintptr) {
 		force(fd, c)
