@@ -22,7 +22,8 @@ type LeaveReport struct {
 // has confirmed. If no member confirms within five seconds, or before the context ends, the
 // error is [context.DeadlineExceeded] or that of the context. If most other members have just
 // left, Leave waits for one second at most, so that a whole cluster can be stopped at once. A
-// second call waits for the confirmations that are missing.
+// second call waits for the confirmations that are missing. A node that has sent its first join
+// waits up to 2 s for the answer, so that it knows whom to tell.
 //
 // Other members reject shared facts from a member that has left, so Leave delivers the node's data first. It
 // waits up to 2.5 s until the members have taken over its broadcasts, and then a second (up to 2.5 s for a backlog)

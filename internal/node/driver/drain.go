@@ -56,6 +56,9 @@ func (s *drainer) step(l *Loop) *leaving {
 		return l.leaving
 	}
 	peers := l.countPeers(s.began)
+	if peers.live+peers.left == 0 && s.awaitsContact(l) {
+		return nil
+	}
 	unshared, messages := l.Machine.SharedOnlyHere(), l.underway.holdsOnlyCopy()
 	isOnDisk := l.diskWorks != nil && l.diskWorks()
 	writes := unshared && !isOnDisk
@@ -79,6 +82,18 @@ func (s *drainer) step(l *Loop) *leaving {
 		return l.leave(peers.areStopping(), nil)
 	}
 	return l.leave(peers.areStopping(), lossOf(writes, messages))
+}
+
+// contactWait is how long a leaving node waits for the answer to a join that it has sent.
+const contactWait = 2 * time.Second
+
+// awaitsContact reports whether a node that knows no live member has to wait for the answer to a join. The contact may
+// have admitted the node, and would report it as failed unless it gets the goodbye. Joins that are still unsent are cancelled.
+func (s *drainer) awaitsContact(l *Loop) bool {
+	if len(l.joins.pending) == 0 || l.driver.streams.CancelJoins() {
+		return false
+	}
+	return l.Now().Sub(s.began) < contactWait && time.Now().Before(s.goodbyeAt)
 }
 
 func lossOf(writes, messages bool) error {

@@ -358,7 +358,7 @@ func (s *Search) Asked(now member.Time, errs []error) {
 	s.ended = now
 	s.joined = s.joined || slices.Contains(errs, nil)
 	overtaken := s.InPod && s.pod.answered // by a later round
-	if refusal := describe(errs); !s.joined && !overtaken && len(errs) > 0 && refusal != s.refusal {
+	if refusal := describe(errs); !s.joined && !s.stopped && !overtaken && len(errs) > 0 && refusal != s.refusal {
 		s.refusal, s.cause = refusal, errors.Join(errs...)
 		s.Log.Warn("join failed, retrying", "err", refusal)
 	}

@@ -441,6 +441,21 @@ func (s *Pool) Close() {
 	}
 }
 
+// CancelJoins gives up the streams that are being dialled for a join, so that their frames are never sent. If such
+// a stream is open already, it changes nothing and returns false.
+func (s *Pool) CancelJoins() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	joins := slices.DeleteFunc(slices.Clone(s.links), func(l *link) bool { return !l.dialled || !l.to.to.IsZero() })
+	if slices.ContainsFunc(joins, func(l *link) bool { return l.conn != nil }) {
+		return false
+	}
+	for _, l := range joins {
+		s.remove(l)
+	}
+	return true
+}
+
 // Abandon closes the streams from an address that this host no longer has. The system would need
 // minutes to notice.
 func (s *Pool) Abandon(ip netip.Addr) {
