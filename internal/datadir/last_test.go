@@ -35,3 +35,16 @@ func TestAForgottenPeerIsSavedInItsLastState(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyALaterNamesakeReplacesASavedPeer(t *testing.T) {
+	for _, saved := range []Peer{{State: member.Alive}, {State: member.Dead}, {State: member.Left, Lapsed: true}} {
+		saved.ID, saved.Name, saved.Epoch = member.NodeID{1}, "n", 5
+		for epoch, want := range map[member.Epoch]bool{4: false, 6: true} {
+			s := State{CatchUp: &catchup.Saved{State: catchup.Loaded}, Peers: []Peer{saved}}
+			s.Update([]Peer{{ID: member.NodeID{2}, Name: "n", Epoch: epoch, State: member.Left}})
+			if s.WasLast() != want {
+				t.Errorf("after a namesake of epoch %d has left: %+v", epoch, s.Peers)
+			}
+		}
+	}
+}

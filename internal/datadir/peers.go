@@ -69,17 +69,30 @@ func (s *State) Names() []string {
 	return live
 }
 
+// mayRun reports whether a peer has not left, or has only lapsed, so that it may be running behind a partition.
+func mayRun(p Peer) bool { return p.State != member.Left || p.Lapsed }
+
 // WasLast reports whether the node was the last member of its cluster: it had synced, and all of its peers had left.
-// A lapsed peer does not count as having left, since it may be running behind a partition.
 func (s *State) WasLast() bool {
 	hadSynced := s.CatchUp != nil && s.CatchUp.State == catchup.Loaded
-	mayRun := func(p Peer) bool { return p.State != member.Left || p.Lapsed }
 	return hadSynced && len(s.Peers) > 0 && !slices.ContainsFunc(s.Peers, mayRun)
 }
 
 // Update brings the peers up to date with met, the other members that the node knows now. If no member is live, it also adds
 // those that have left. The member table forgets them after a day, but [State.WasLast] has to hold for as long as the node is alone.
+//
+// met has no replaced members. A peer whose name a later member has taken is dropped, so that the node does not wait for it.
 func (s *State) Update(met []Peer) {
+	latest := make(map[member.Name]Peer, len(met))
+	for _, p := range met {
+		if p.Epoch >= latest[p.Name].Epoch {
+			latest[p.Name] = p
+		}
+	}
+	s.Peers = slices.DeleteFunc(s.Peers, func(p Peer) bool {
+		heir := latest[p.Name]
+		return mayRun(p) && heir.ID != p.ID && heir.Epoch > p.Epoch
+	})
 	places := make(map[member.NodeID]int, len(s.Peers))
 	for i, p := range s.Peers {
 		places[p.ID] = i
