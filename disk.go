@@ -75,6 +75,7 @@ func openDisk(dir *datadir.Dir, cfg *Config, log *slog.Logger) (_ *disk, err err
 			return nil, err
 		}
 		dir.ResumesAlone = dir.Kept.WasLast()
+		dir.NeedsSeeds = len(cfg.Peers) > 0 // the application knows members that the directory may lack
 		cfg.Epoch, cfg.Heard = uint64(dir.Kept.Epoch), dir.Heard
 		cfg.Peers, cfg.PeerNames = slices.Concat(cfg.Peers, dir.Kept.Seeds()), slices.Concat(cfg.PeerNames, dir.Kept.Names())
 	}

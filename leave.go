@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // LeaveReport says which members have confirmed a goodbye.
@@ -46,17 +47,31 @@ func (n *Node) Leave(ctx context.Context) (LeaveReport, error) {
 // others stop trying to reach it, and its name is free. If the member is alive after all, it
 // comes back by itself. A suspect that is [view.Member.Unreachable] counts as dead, so the survivor of a
 // pair need not wait for a verdict. Errors are [ErrUnknownMember] and [ErrNotDead].
+//
+// A node with a [Config.DataDir] that has restarted alone can also retire the peers of its last run, by name. When none
+// is left, it waits for its seeds only until 30 s after its start; see [Node.Loading].
 func (n *Node) Retire(ctx context.Context, nameOrID string) error {
 	var retired error
-	if err := driverOf(n).Do(ctx, func(l *driver.Loop) { retired = l.Retire(nameOrID) }); err != nil {
+	if err := driverOf(n).Do(ctx, func(l *driver.Loop) { retired = retire(l, n.disk, nameOrID) }); err != nil {
 		retired = err
 	}
 	if retired != nil {
 		return fmt.Errorf("retire %q: %w", nameOrID, retired)
 	}
-	if d := n.disk; d != nil {
-		d.retired.Add(d.dir.Kept.Peers, nameOrID, time.Now())
-		d.dir.State.Touch()
+	return nil
+}
+
+// retire retires a member in the machine and on the disk, which may be nil. Both happen in the loop, so that the
+// last of several concurrent calls knows that it is the last.
+func retire(l *driver.Loop, d *disk, nameOrID string) error {
+	if d == nil {
+		return l.Retire(nameOrID, false)
 	}
+	isLast := !d.dir.NeedsSeeds && d.retired.Apply(d.dir.Kept).WasLastWithout(member.Name(nameOrID))
+	if err := l.Retire(nameOrID, isLast); err != nil {
+		return err
+	}
+	d.retired.Add(d.dir.Kept.Peers, nameOrID, time.Now())
+	d.dir.State.Touch()
 	return nil
 }

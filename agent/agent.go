@@ -238,6 +238,7 @@ func (a *Agent) openState(exposed bool) (hearsay.Config, error) {
 		}
 		a.disk.opened.KeepsMeta = a.keepsMeta
 		a.disk.opened.ResumesAlone = kept.WasLast() && !a.cfg.StrictReady
+		a.disk.opened.NeedsSeeds = a.cfg.StrictReady
 		if kept.Left && len(a.cfg.Seeds) == 0 {
 			kept.AbandonSync() // an operator has taken it out of the cluster for which it would wait
 		}

@@ -131,7 +131,10 @@ type Stop struct{}
 type Retire struct {
 	ID   member.NodeID
 	Name member.Name
-	OK   bool
+	// IsLast says, with a Name, that all other peers of the last run have left. The node is then the last
+	// member of its cluster; see [catchup.PeersLeft].
+	IsLast bool
+	OK     bool
 }
 
 // Reconsider asks [Config.Admit] about all members again. With an ID, it lets only that

@@ -235,7 +235,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	case Stop:
 		m.writes.Stop(now)
 	case *Retire:
-		in.OK = m.swim.Retire(now, in.ID) || m.loader.Retire(now, in.Name)
+		in.OK = m.swim.Retire(now, in.ID) || m.loader.Retire(now, in.Name, in.IsLast)
 	}
 	m.finish(now)
 	return &m.output

@@ -79,7 +79,7 @@ const (
 type Machine struct {
 	id       member.NodeID
 	hadPeers bool   // its data is shared with others: peers of its last run, or a source with the same facts
-	isLast   bool   // it saw all peers of its last run leave, and has met no member since
+	isLast   bool   // all peers of its last run have left or were retired, and it has met no member since
 	matched  uint64 // the hash of those facts, if a new node is loaded only because they were the same
 
 	phase   phase
@@ -148,6 +148,10 @@ func New(begun member.Time, id member.NodeID, past Past) *Machine {
 		phase: searching, saved: saved, entered: begun, asked: begun, pace: askMin,
 	}
 }
+
+// OnPeersLeft notes that an operator has retired the remaining peers of the last run. Unless the node has met a member
+// since its start, it then decides as it would after a restart with [PeersLeft].
+func (m *Machine) OnPeersLeft() { m.isLast = m.company.changed == 0 }
 
 // Step decides. Call it when the sight may have changed, and at the [Machine.Deadline]. now must not go backwards.
 func (m *Machine) Step(now member.Time, s *Sight) Decision {

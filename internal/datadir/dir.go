@@ -31,6 +31,8 @@ type Dir struct {
 	// ResumesAlone lets the node continue its cluster alone, even without shared facts or an answer from its seeds.
 	// It may be set only if [State.WasLast] holds.
 	ResumesAlone bool
+	// NeedsSeeds keeps the node waiting for its seeds although an operator has retired all its peers.
+	NeedsSeeds bool
 
 	// Kept is what an earlier run has left, with the epoch for this one.
 	Kept State

@@ -78,6 +78,13 @@ func (s *State) WasLast() bool {
 	return hadSynced && len(s.Peers) > 0 && !slices.ContainsFunc(s.Peers, mayRun)
 }
 
+// WasLastWithout reports whether [State.WasLast] will hold once the peers with a name are retired.
+func (s *State) WasLastWithout(name member.Name) bool {
+	var r Retired
+	r.Add(s.Peers, string(name), time.Time{})
+	return r.Apply(*s).WasLast()
+}
+
 // Update brings the peers up to date with met, the other members that the node knows now. If no member is live, it also adds
 // those that have left. The member table forgets them after a day, but [State.WasLast] has to hold for as long as the node is alone.
 //

@@ -168,10 +168,14 @@ func (l *Loader) Expect(now member.Time, names []member.Name, until member.Time)
 	l.ledger.OnMembers(now)
 }
 
-// Retire stops waiting for a member of an earlier epoch, and reports whether it was one.
-func (l *Loader) Retire(now member.Time, name member.Name) bool {
+// Retire stops waiting for a member of an earlier epoch, and reports whether it was one. isLast says that all
+// other peers of that epoch have left.
+func (l *Loader) Retire(now member.Time, name member.Name, isLast bool) bool {
 	if !l.search.Retire(name) {
 		return false
+	}
+	if isLast && l.HasBegun() && !l.search.HasFormer() {
+		l.machine.OnPeersLeft()
 	}
 	l.hurry(now)
 	l.ledger.OnMembers(now)

@@ -163,7 +163,8 @@ func (l *Loop) leave(together bool, loss error) *leaving {
 var ErrNotDead = errors.New("member is not dead")
 
 // Retire marks a dead or unreachable member as one that has left. A name stands for all such members that have it.
-func (l *Loop) Retire(nameOrID string) error {
+// isLast is [core.Retire.IsLast].
+func (l *Loop) Retire(nameOrID string, isLast bool) error {
 	given, err := member.ParseNodeID(nameOrID)
 	var ids []member.NodeID
 	for i := range l.Machine.Len() {
@@ -173,7 +174,7 @@ func (l *Loop) Retire(nameOrID string) error {
 		}
 	}
 	if len(ids) == 0 {
-		return l.retireFormer(nameOrID)
+		return l.retireFormer(nameOrID, isLast)
 	}
 	retired := false
 	for _, id := range ids {
@@ -189,8 +190,8 @@ func (l *Loop) Retire(nameOrID string) error {
 }
 
 // retireFormer handles a name that no listed member has. It may belong to a member that this node knew before its restart.
-func (l *Loop) retireFormer(name string) error {
-	in := core.Retire{Name: member.Name(name)}
+func (l *Loop) retireFormer(name string, isLast bool) error {
+	in := core.Retire{Name: member.Name(name), IsLast: isLast}
 	if l.Step(&in); !in.OK {
 		return view.ErrUnknownMember
 	}
