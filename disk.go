@@ -55,6 +55,7 @@ type disk struct {
 	caughtUp atomic.Pointer[catchup.Saved] // what the state on the disk may say
 	flushed  *catchup.Saved                // the state other than loaded that the disk is known to have
 	peers    atomic.Int64                  // how many the last save had
+	isAlone  atomic.Bool                   // the last save had no peer that may run, and no hurried save has been asked for since
 	closed   sync.Once
 	err      error // of close
 }
@@ -89,6 +90,7 @@ func (d *disk) start(n *Node) {
 		l.Machine.SharedChanges() // the directory has all up to here
 		l.OnFacts = d.dir.Facts.Touch
 	})
+	d.isAlone.Store(datadir.AllLeft(d.dir.Kept.Peers))
 	d.caughtUp.Store(new(driverOf(n).Loading().Saved))
 	d.dir.Run(func() datadir.State { return d.collect(n) }, func(whole bool) (changes, all iter.Seq[[]byte]) {
 		changes, all = n.exportChanges(whole)
@@ -108,15 +110,14 @@ func (d *disk) start(n *Node) {
 // one more among a thousand hardly helps to find the cluster.
 const peerShare = 10 * time.Millisecond
 
-// followMembers has the state saved after each event.
+// followMembers has the state saved after each event. The first live member of a node that was alone is saved at once.
+// After a crash, the node would otherwise continue without that member, and would not take a missed key from it.
 func (d *disk) followMembers(events iter.Seq[Event], self member.NodeID) {
-	knowsNobody := len(d.dir.Kept.Peers) == 0
 	var due time.Time // of the last save that was put off
 	for e := range events {
 		wait := time.Duration(d.peers.Load())*peerShare - datadir.SaveDelay
 		switch {
-		case knowsNobody && e.Kind == Joined && e.Member.ID != self: // a node takes a missed key only from a member that it remembers
-			knowsNobody = false
+		case e.Member.ID != self && e.Member.Live() && d.isAlone.Swap(false):
 			datadir.Hurry(d.dir.State.Saver)
 			d.dir.State.Touch()
 		case e.Kind != Joined || wait <= 0:
@@ -125,6 +126,17 @@ func (d *disk) followMembers(events iter.Seq[Event], self member.NodeID) {
 			due = time.Now().Add(wait)
 			time.AfterFunc(wait, d.dir.State.Touch)
 		}
+	}
+}
+
+// noteAlone notes whether the state that is being saved has no peer that may run.
+func (d *disk) noteAlone(n *Node, isAlone bool) {
+	if wasAlone := d.isAlone.Swap(isAlone); wasAlone || !isAlone {
+		return
+	}
+	// A member may have joined since the state was collected, and followMembers has not hurried for it.
+	if slices.ContainsFunc(n.Members(), func(m Member) bool { return !m.Self && m.Live() }) {
+		datadir.Hurry(d.dir.State.Saver)
 	}
 }
 
@@ -274,6 +286,7 @@ func (d *disk) collect(n *Node) datadir.State {
 	d.former.Update(s.Peers)
 	s.Peers = d.retired.Apply(d.former).Remember(s.Peers, fresh.Unmet, time.Now())
 	d.peers.Store(int64(min(len(s.Peers), datadir.PeersMax)))
+	d.noteAlone(n, datadir.AllLeft(s.Peers))
 	if n.Err() != nil { // a failed node returns no metadata, so s is incomplete
 		return datadir.State{}
 	}

@@ -72,10 +72,13 @@ func (s *State) Names() []string {
 // mayRun reports whether a peer has not left, or has only lapsed, so that it may be running behind a partition.
 func mayRun(p Peer) bool { return p.State != member.Left || p.Lapsed }
 
+// AllLeft reports whether none of the peers may still be running.
+func AllLeft(peers []Peer) bool { return !slices.ContainsFunc(peers, mayRun) }
+
 // WasLast reports whether the node was the last member of its cluster: it had synced, and all of its peers had left.
 func (s *State) WasLast() bool {
 	hadSynced := s.CatchUp != nil && s.CatchUp.State == catchup.Loaded
-	return hadSynced && len(s.Peers) > 0 && !slices.ContainsFunc(s.Peers, mayRun)
+	return hadSynced && len(s.Peers) > 0 && AllLeft(s.Peers)
 }
 
 // WasLastWithout reports whether [State.WasLast] will hold once the peers with a name are retired.

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,6 +33,36 @@ func TestASurvivorDoesNotWaitForAPeerWhoseReplacementHasLeft(t *testing.T) {
 			n = v.start(2, onLAN, onDisk(dir))
 			time.Sleep(catchup.Patience + time.Second)
 			mustSucceed(t, n.Ready())
+		})
+	}
+}
+
+func TestTheLastNodeSavesAReturningPeerAtOnce(t *testing.T) {
+	testsize.Slow(t)
+	for _, restarts := range []bool{false, true} {
+		t.Run(fmt.Sprint("restarts=", restarts), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				v, dir, peerDir := newVirtual(t), t.TempDir(), t.TempDir()
+				peer, n := v.start(1, onLAN, onDisk(peerDir)), v.start(2, onLAN, onDisk(dir))
+				mustSucceed(t, n.WaitReady(t.Context()), peer.Shutdown(t.Context()))
+				time.Sleep(5 * time.Second)
+				if restarts {
+					mustSucceed(t, n.Shutdown(t.Context()))
+					n = v.start(2, onLAN, onDisk(dir))
+					time.Sleep(2500 * time.Millisecond)
+				}
+				peer = v.start(1, onLAN, onDisk(peerDir), func(c *Config) { c.Seeds = []string{addrOf(2).String()} })
+				v.awaitState(n, peer.Self().ID, member.Alive)
+				mustSucceed(t, n.WaitReady(t.Context()))
+				synctest.Wait()
+				dir = crashed(t, dir)
+				mustSucceed(t, n.Close(), peer.Close())
+				n = v.start(2, onLAN, onDisk(dir))
+				time.Sleep(2 * catchup.Patience)
+				if err := n.Ready(); !errors.Is(err, ErrAlone) {
+					t.Errorf("Ready = %v", err)
+				}
+			})
 		})
 	}
 }
