@@ -2,9 +2,12 @@ package hearsay
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -48,7 +51,7 @@ func (n *Node) Leave(ctx context.Context) (LeaveReport, error) {
 // comes back by itself. A suspect that is [view.Member.Unreachable] counts as dead, so the survivor of a
 // pair need not wait for a verdict. Errors are [ErrUnknownMember] and [ErrNotDead].
 //
-// A node with a [Config.DataDir] that has restarted alone can also retire the peers of its last run, by name. When none
+// A node with a [Config.DataDir] can also retire the peers of its last run, by name. If it has restarted alone and none
 // is left, it waits for its seeds only until 30 s after its start; see [Node.Loading].
 func (n *Node) Retire(ctx context.Context, nameOrID string) error {
 	var retired error
@@ -67,8 +70,12 @@ func retire(l *driver.Loop, d *disk, nameOrID string) error {
 	if d == nil {
 		return l.Retire(nameOrID, false)
 	}
-	isLast := !d.dir.NeedsSeeds && d.retired.Apply(d.dir.Kept).WasLastWithout(member.Name(nameOrID))
-	if err := l.Retire(nameOrID, isLast); err != nil {
+	kept, name := d.retired.Apply(d.dir.Kept), member.Name(nameOrID)
+	err := l.Retire(nameOrID, !d.dir.NeedsSeeds && kept.WasLastWithout(name))
+	// The disk also has peers that the machine does not expect: dead ones, and all once it has found its cluster.
+	isSaved := slices.ContainsFunc(kept.Peers, func(p datadir.Peer) bool { return p.Name == name && p.State != member.Left })
+	isOnlySaved := isSaved && errors.Is(err, ErrUnknownMember)
+	if err != nil && !isOnlySaved {
 		return err
 	}
 	d.retired.Add(d.dir.Kept.Peers, nameOrID, time.Now())

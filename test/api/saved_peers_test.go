@@ -3,6 +3,7 @@ package api
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/rotation"
 )
 
 func TestASurvivorDoesNotWaitForAPeerWhoseReplacementHasLeft(t *testing.T) {
@@ -60,6 +62,42 @@ func TestTheLastNodeSavesAReturningPeerAtOnce(t *testing.T) {
 				n = v.start(2, onLAN, onDisk(dir))
 				time.Sleep(2 * catchup.Patience)
 				if err := n.Ready(); !errors.Is(err, ErrAlone) {
+					t.Errorf("Ready = %v", err)
+				}
+			})
+		})
+	}
+}
+
+func TestARetirementIsSavedAlthoughTheNodeNoLongerExpectsThePeer(t *testing.T) {
+	testsize.Slow(t)
+	testsize.Medium(t)
+	for _, retiresAt := range []string{"", "node-1", "node-2"} {
+		t.Run("at="+retiresAt, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				v, dir, peerDir := newVirtual(t), t.TempDir(), t.TempDir()
+				peer, n, lost := v.start(1, onLAN, onDisk(peerDir)), v.start(2, onLAN, onDisk(dir)), v.start(3, onLAN)
+				time.Sleep(5 * time.Second)
+				mustSucceed(t, n.Close(), peer.Close(), lost.Close())
+				peer, n = v.start(1, onLAN, onDisk(peerDir)), v.start(2, onLAN, onDisk(dir))
+				keyrings := make(map[string]*rotation.Keyring)
+				for _, node := range []*Node{peer, n} {
+					k, err := rotation.Start(t.Context(), node, rotation.Config{Ring: v.ring, Logger: slog.New(slog.DiscardHandler)})
+					mustSucceed(t, err)
+					keyrings[node.Self().Name] = k
+				}
+				time.Sleep(2 * catchup.Patience)
+				mustSucceed(t, n.Ready())
+				if retiresAt != "" {
+					mustSucceed(t, keyrings[retiresAt].RetireMember(t.Context(), "node-3"))
+				}
+				time.Sleep(5 * time.Second)
+				mustSucceed(t, peer.Shutdown(t.Context()))
+				v.awaitState(n, peer.Self().ID, member.Left)
+				mustSucceed(t, n.Shutdown(t.Context()))
+				n = v.start(2, onLAN, onDisk(dir))
+				time.Sleep(catchup.Patience + time.Second)
+				if err := n.Ready(); (err == nil) != (retiresAt != "") {
 					t.Errorf("Ready = %v", err)
 				}
 			})

@@ -48,7 +48,7 @@ func TestRetiringItsLastPeerReleasesANodeThatWaitsForItsSeed(t *testing.T) {
 }
 
 // The node does not expect a peer that was dead before the restart, but that peer may be running behind a partition.
-func TestRetiringReleasesNoNodeThatRemembersADeadPeer(t *testing.T) {
+func TestRetiringReleasesANodeOnlyAfterItsDeadPeersToo(t *testing.T) {
 	testsize.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		v, dir := newVirtual(t), t.TempDir()
@@ -62,6 +62,12 @@ func TestRetiringReleasesNoNodeThatRemembersADeadPeer(t *testing.T) {
 		time.Sleep(2 * catchup.Patience)
 		if err := n.Ready(); !errors.Is(err, ErrAlone) {
 			t.Errorf("Ready = %v", err)
+		}
+		mustSucceed(t, n.Retire(t.Context(), "node-3"))
+		time.Sleep(time.Second)
+		mustSucceed(t, n.Ready())
+		if err := n.Retire(t.Context(), "node-3"); !errors.Is(err, ErrUnknownMember) {
+			t.Errorf("a second Retire = %v", err)
 		}
 	})
 }

@@ -171,15 +171,15 @@ func (l *Loader) Expect(now member.Time, names []member.Name, until member.Time)
 // Retire stops waiting for a member of an earlier epoch, and reports whether it was one. isLast says that all
 // other peers of that epoch have left.
 func (l *Loader) Retire(now member.Time, name member.Name, isLast bool) bool {
-	if !l.search.Retire(name) {
-		return false
-	}
+	wasExpected := l.search.Retire(name)
 	if isLast && l.HasBegun() && !l.search.HasFormer() {
 		l.machine.OnPeersLeft()
 	}
 	l.hurry(now)
-	l.ledger.OnMembers(now)
-	return true
+	if wasExpected {
+		l.ledger.OnMembers(now)
+	}
+	return wasExpected
 }
 
 // OnUnreachable notes that a stream has failed, and whether the host has refused it.
