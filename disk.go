@@ -272,7 +272,8 @@ func (d *disk) collect(n *Node) datadir.State {
 		}
 	}
 	fresh, apart := n.Freshness(), driverOf(n).Apart()
-	refused := errors.Is(driverOf(n).Loading().Err, catchup.ErrRefused)
+	loading := driverOf(n).Loading().Err
+	refused := errors.Is(loading, catchup.ErrRefused)
 	for _, m := range n.Members() {
 		if apart && slices.Contains(fresh.Missing, m.ID) {
 			m.State = member.Suspect // so that the node still expects it after a restart
@@ -282,6 +283,9 @@ func (d *disk) collect(n *Node) datadir.State {
 				ID: m.ID, Name: member.Name(m.Name), Epoch: member.Epoch(m.Epoch), State: m.State, Addr: m.Addr, Since: m.Since, Lapsed: m.Lapsed,
 			})
 		}
+	}
+	if loading == nil { // a node that still waits for its cluster cannot tell a replacement from a stray namesake
+		d.former.DropReplaced(s.Peers)
 	}
 	d.former.Update(s.Peers)
 	s.Peers = d.retired.Apply(d.former).Remember(s.Peers, fresh.Unmet, time.Now())

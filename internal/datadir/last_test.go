@@ -41,7 +41,9 @@ func TestOnlyALaterNamesakeReplacesASavedPeer(t *testing.T) {
 		saved.ID, saved.Name, saved.Epoch = member.NodeID{1}, "n", 5
 		for epoch, want := range map[member.Epoch]bool{4: false, 6: true} {
 			s := State{CatchUp: &catchup.Saved{State: catchup.Loaded}, Peers: []Peer{saved}}
-			s.Update([]Peer{{ID: member.NodeID{2}, Name: "n", Epoch: epoch, State: member.Left}})
+			met := []Peer{{ID: member.NodeID{2}, Name: "n", Epoch: epoch, State: member.Left}}
+			s.DropReplaced(met)
+			s.Update(met)
 			if s.WasLast() != want {
 				t.Errorf("after a namesake of epoch %d has left: %+v", epoch, s.Peers)
 			}

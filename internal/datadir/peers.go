@@ -88,11 +88,9 @@ func (s *State) WasLastWithout(name member.Name) bool {
 	return r.Apply(*s).WasLast()
 }
 
-// Update brings the peers up to date with met, the other members that the node knows now. If no member is live, it also adds
-// those that have left. The member table forgets them after a day, but [State.WasLast] has to hold for as long as the node is alone.
-//
-// met has no replaced members. A peer whose name a later member has taken is dropped, so that the node does not wait for it.
-func (s *State) Update(met []Peer) {
+// DropReplaced drops each peer whose name a later member of met has taken, so that the node does not wait for that peer.
+// met has no replaced members.
+func (s *State) DropReplaced(met []Peer) {
 	latest := make(map[member.Name]Peer, len(met))
 	for _, p := range met {
 		if p.Epoch >= latest[p.Name].Epoch {
@@ -103,6 +101,11 @@ func (s *State) Update(met []Peer) {
 		heir := latest[p.Name]
 		return mayRun(p) && heir.ID != p.ID && heir.Epoch > p.Epoch
 	})
+}
+
+// Update brings the peers up to date with met, the other members that the node knows now. If no member is live, it also adds
+// those that have left. The member table forgets them after a day, but [State.WasLast] has to hold for as long as the node is alone.
+func (s *State) Update(met []Peer) {
 	places := make(map[member.NodeID]int, len(s.Peers))
 	for i, p := range s.Peers {
 		places[p.ID] = i

@@ -105,3 +105,24 @@ func TestRetiringReleasesNoNodeWhoseApplicationKnowsOtherPeers(t *testing.T) {
 		}
 	})
 }
+
+// The peer may still be running behind a partition, and a namesake that comes and goes says nothing about that.
+func TestAWaitingNodeKeepsAPeerWhoseNameANewNodeHasUsed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, dir := newVirtual(t), t.TempDir()
+		peer, n := v.start(1, onLAN), v.start(2, onLAN, onDisk(dir))
+		time.Sleep(5 * time.Second)
+		mustSucceed(t, n.Close(), peer.Close())
+		n = v.start(2, onLAN, onDisk(dir))
+		namesake := v.start(3, onLAN, func(c *Config) { c.Name, c.Epoch, c.Seeds = "node-1", 0, []string{addrOf(2).String()} })
+		time.Sleep(3 * time.Second)
+		mustSucceed(t, namesake.Shutdown(t.Context()))
+		time.Sleep(time.Minute)
+		mustSucceed(t, n.Shutdown(t.Context()))
+		n = v.start(2, onLAN, onDisk(dir))
+		time.Sleep(time.Minute)
+		if n.Ready() == nil {
+			t.Error("the node is ready without its peer")
+		}
+	})
+}
