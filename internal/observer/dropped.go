@@ -113,8 +113,8 @@ func (o *Observer) publishDrops(now time.Time, published map[mark]bool) (next ti
 	}
 	l.marks = published
 	// A list vanishes when its author stops. In a rolling restart, the other nodes may all stop before their turn, so the
-	// first of them does not wait. New drops do wait, so that the deaths of one failure share a list.
-	isDue := hasVanished && o.rank() == 0
+	// oldest of them does not wait. New drops do wait, so that the deaths of one failure share a list.
+	isDue := hasVanished && o.isOldest()
 	if !l.turn.IsZero() && !now.Before(l.turn) {
 		isDue = true
 	}
@@ -135,16 +135,26 @@ func (o *Observer) publishDrops(now time.Time, published map[mark]bool) (next ti
 	return earliest(l.turn, now.Add(listReview))
 }
 
-// rank returns how many members that are alive have started before this node. A member that has just restarted knows
-// the least about past failures, so its turn comes last.
-func (o *Observer) rank() (earlier uint) {
+// rank returns how many members that are alive have a lower ID than this node.
+func (o *Observer) rank() (lower uint) {
+	for i := range o.lens.Machine.Len() {
+		if v := o.lens.Machine.Member(i); v.Claim.State == member.Alive && v.ID.Compare(o.lens.ID) < 0 {
+			lower++
+		}
+	}
+	return lower
+}
+
+// isOldest reports whether this node has started before all other members that are alive. The member with the lowest ID
+// may have just restarted, and would then have nothing to publish.
+func (o *Observer) isOldest() bool {
 	self := o.lens.Machine.Member(0)
 	for i := range o.lens.Machine.Len() {
 		v := o.lens.Machine.Member(i)
 		order := cmp.Or(cmp.Compare(v.Claim.Epoch, self.Claim.Epoch), v.ID.Compare(self.ID))
 		if v.Claim.State == member.Alive && order < 0 {
-			earlier++
+			return false
 		}
 	}
-	return earlier
+	return true
 }
