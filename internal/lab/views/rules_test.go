@@ -37,6 +37,7 @@ type world struct {
 	programs []*program // by host; nil while the host is down
 	inboxes  []*inbox   // by host
 	crashes  []int      // by host, how often it has lost its unsaved data
+	isLost   []bool     // by host, whether its last run has ended in that way
 	cutOff   []bool     // by host
 	sent     int
 	debts    []debt
@@ -59,6 +60,7 @@ func newWorld(s story) *world {
 	return &world{
 		story: s, broken: map[string]string{},
 		programs: make([]*program, n), inboxes: make([]*inbox, n), crashes: make([]int, n), cutOff: make([]bool, n),
+		isLost: make([]bool, n),
 	}
 }
 
@@ -132,8 +134,9 @@ func (w *world) do(s step) {
 		deeds[s.verb](p, w.hosts.elapsed().String())
 	default:
 		w.programs[s.host], w.cutOff[s.host] = nil, false
-		isStillLost := w.crashes[s.host] > 0 && !p.ready.Load() // it may not have met a member since its crash
-		if s.verb == kill || s.verb == powerOff || isStillLost {
+		isStillLost := w.isLost[s.host] && !p.ready.Load() // it may not have met a member since its crash
+		w.isLost[s.host] = s.verb == kill || s.verb == powerOff || isStillLost
+		if w.isLost[s.host] {
 			w.crashes[s.host]++
 		}
 		w.hosts.stop(p, s.verb)
