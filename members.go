@@ -62,6 +62,9 @@ import (
 //		// Held is set for a dead member that went missing together with so many others that a cut of
 //		// the network is more likely; see [view.Guard]. A member that has crashed is never held.
 //		Held bool
+//		// LastResort is set for a dead member that is held, or that would be held if it had not been dropped just before
+//		// the others went missing. Its keys have moved in that case, but its services may still be running.
+//		LastResort bool
 //		// MetaOverdue is set while this node knows that it lacks metadata of the member, and has not got
 //		// it for some seconds. What it has may be outdated.
 //		MetaOverdue bool
