@@ -287,9 +287,12 @@ func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
 	m, err := lookup(h.node, r.PathValue("node"))
 	unlisted := err != nil && refusalOf(err).Reason == api.ReasonUnknownMember
 	name := h.memberName(r.PathValue("node"))
-	if unlisted && h.retireMember(r.Context(), r.PathValue("node")) == nil {
-		h.endSessionsOfRetired(w, r, name)
-		return nil // a member of an earlier run, which is in no list to prune
+	if unlisted { // a member of an earlier run or a forgotten member, which is in no list to prune
+		isRetired := h.retireMember(r.Context(), r.PathValue("node")) == nil
+		hadSessions := h.endSessionsOfRetired(w, r, name)
+		if isRetired || hadSessions {
+			return nil
+		}
 	}
 	byName := strings.EqualFold(m.Name, r.PathValue("node"))
 	namesake := func(o hearsay.Member) bool { return byName && o.ID != m.ID && o.Name == m.Name && !o.Live() }

@@ -126,10 +126,10 @@ func (h *hearsayMembers) retire(w http.ResponseWriter, r *http.Request, req api.
 	}
 	name := h.memberName(req.Member)
 	err = h.retireMember(r.Context(), req.Member)
-	if err == nil {
-		h.endSessionsOfRetired(w, r, name)
-	} else if m.State == member.Left && h.endSessionsOfRetired(w, r, name) {
-		err = nil // a graceful stop ends no sessions, so the request has had something to do
+	// A graceful stop ends no sessions, so the request can have work to do for a member that has left or is forgotten.
+	isGone := err == nil || m.State == member.Left || refusalOf(err).Reason == api.ReasonUnknownMember
+	if isGone && h.endSessionsOfRetired(w, r, name) {
+		err = nil
 	}
 	return reply(w, struct{}{}, err)
 }

@@ -133,6 +133,12 @@ func TestForceLeaveEndsTheSessionsThatWouldNeverExpire(t *testing.T) {
 	a.want("POST hearsay/retire", `{"member":"b"}`, "^200") // as the command does, for a member that has left
 	a.want("GET session/info/"+later, "", `^200 \[\]$`)
 	a.want("POST hearsay/retire", `{"member":"b"}`, "^409")
+	for request, body := range map[string]string{"POST hearsay/retire": `{"member":"forgotten"}`, "PUT agent/force-leave/forgotten": ""} {
+		id := a.session(`{"Node":"forgotten","Checks":[]}`)
+		a.want(request, body, "^200")
+		a.want("GET session/info/"+id, "", `^200 \[\]$`)
+		a.want(request, body, "^(404|500)")
+	}
 	c.Members[0].Kill()
 	a.want("PUT agent/force-leave/b", "", "^200.*may still have sessions")
 }
