@@ -215,6 +215,8 @@ type Checker struct {
 	datagram int    // the largest allowed datagram, in bytes
 	members  int    // the most members allowed in a table
 	warped   []bool // nodes whose clock is not that of the cluster
+
+	isRetiring bool // the event that is being checked is part of an operator's force-leave
 }
 
 // instant counts what a node did at one time.
@@ -356,6 +358,7 @@ func (c *Checker) Stepped(node int, now time.Duration, out *core.Output) {
 		case e.Kind == effect.SelfRefuted: // a life may be over before others hear of it
 			c.subjects[node].begin(lifeOf(e.Claim))
 		case e.Claim.State.Valid() && e.Kind != effect.SelfOutdated:
+			c.isRetiring = isRetirement(out.Events[i:])
 			c.checkEvent(node, now, e)
 			told = true
 		}

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
@@ -83,15 +84,23 @@ func (c *Checker) checkOrder(node, who int, now time.Duration, b *belief, e *cor
 
 // onDied checks that a member was suspected for long enough before it was declared dead, so that it
 // could deny that. A process that has ended may be declared dead sooner, if its host refuses
-// streams.
+// streams, and so may an unreachable member that an operator retires.
 func (c *Checker) onDied(node, who int, now time.Duration, b *belief, e *core.Event) {
-	if c.warped[node] || c.MayRefuse(who, e.Claim.Epoch) {
+	if c.warped[node] || c.isRetiring || c.MayRefuse(who, e.Claim.Epoch) {
 		return
 	}
 	c.counts[F1]++
 	if waited := now - b.since; waited < c.minimum {
 		c.fail(F1, node, now, "%s, suspected for %v, at least %v", e.Describe(), waited, c.minimum)
 	}
+}
+
+// isRetirement reports whether the first of a step's remaining events is a death that the node turns into a leave in the same step.
+func isRetirement(events []core.Event) bool {
+	died := &events[0]
+	return died.Kind == effect.MemberDied && slices.ContainsFunc(events, func(e core.Event) bool {
+		return e.Kind == effect.MemberLeft && e.ID == died.ID && e.By != e.ID
+	})
 }
 
 // checkAccuser checks that a node ignores accusations by members that it lists as dead or left.
