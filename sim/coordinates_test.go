@@ -83,7 +83,7 @@ func TestANodeGuessesTheRoundTripsOfOthers(t *testing.T) {
 	}
 }
 
-// BenchmarkCoordinates prints the table of docs/reference/benchmarks.md.
+// BenchmarkCoordinates prints the error of the estimated round-trip times as a cluster ages.
 func BenchmarkCoordinates(b *testing.B) {
 	for b.Loop() {
 		c := worldwide(100)

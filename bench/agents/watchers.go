@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"time"
@@ -17,27 +18,27 @@ const herdSize = 100
 // Watchers measures what blocking queries cost one agent, or one server of Consul.
 func Watchers() harness.Workload {
 	s := site{conns: 20_000}
+	cases := map[string]func(*cluster, context.Context, *harness.Figures) error{
+		"idle": (*cluster).idleWatchers, "checks": (*cluster).largeAnswer, "prefix": (*cluster).largePrefix,
+		"datacenter": (*cluster).ownDatacenter, "deletions": (*cluster).otherDeletions,
+	}
 	return s.workload(harness.Workload{
 		Name: "watchers", About: "agents: CPU and memory of a change under blocking queries, beside Consul", Nodes: []int{1}, Runs: 1,
-		Flags: s.consulFlag,
+		Cases: slices.Sorted(maps.Keys(cases)), Flags: s.consulFlag,
 	}, func(ctx context.Context, f *harness.Figures) error {
 		systems := []func(context.Context) (*cluster, error){s.startHearsay}
 		if s.consul != "" {
 			systems = append(systems, s.startConsul)
 		}
-		for _, row := range []func(*cluster, context.Context, *harness.Figures) error{
-			(*cluster).idleWatchers, (*cluster).largeAnswer, (*cluster).largePrefix, (*cluster).ownDatacenter, (*cluster).otherDeletions,
-		} {
-			for _, start := range systems { // a new agent for each row, and no other beside it
-				c, err := start(ctx)
-				if err != nil {
-					return err
-				}
-				if err := row(c, ctx, f); err != nil {
-					return err
-				}
-				kill(c.agents)
+		for _, start := range systems { // a new agent for each case, and no other beside it
+			c, err := start(ctx)
+			if err != nil {
+				return err
 			}
+			if err := cases[s.job.Case](c, ctx, f); err != nil {
+				return err
+			}
+			kill(c.agents)
 		}
 		return nil
 	})
