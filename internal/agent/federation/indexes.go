@@ -41,12 +41,12 @@ func newIndexes(watches *stage) *indexes {
 func (x *indexes) read(ctx context.Context, req Request) (*Response, error) {
 	seen, end := req.Index, time.Now().Add(req.Wait)
 	req.Index, req.Follow = 0, req.Follow || seen != 0
-	resp, upstream, err := x.ask(ctx, req, 0)
+	resp, upstream, err := x.ask(ctx, req, seen)
 	if err != nil || seen == 0 || upstream == 0 || resp.Index > seen {
 		return resp, err
 	}
 	req.Index, req.Wait = upstream, time.Until(end)
-	if seen > resp.Index { // without a wait, a client that alternates between two agents would spin
+	if seen > resp.Index { // the index is from another agent, which may have got a change first
 		req.Wait = min(req.Wait, watch.AheadMax)
 	}
 	resp, _, err = x.ask(ctx, req, seen)
@@ -56,6 +56,7 @@ func (x *indexes) read(ctx context.Context, req Request) (*Response, error) {
 // ask returns a response of the stage with the indexes of this agent, and the stage's own index. That is 0 if no
 // blocking query can follow the response.
 func (x *indexes) ask(ctx context.Context, req Request, seen uint64) (_ *Response, upstream uint64, _ error) {
+	begun := time.Now()
 	result, _, err := x.watches.read(ctx, req)
 	if err != nil {
 		return nil, 0, err
@@ -80,8 +81,12 @@ func (x *indexes) ask(ctx context.Context, req Request, seen uint64) (_ *Respons
 	key := renumber.Request{
 		Datacenter: req.Datacenter, Path: req.Path, Query: req.Query, Reader: reader, IsKV: isKV, OneKey: isKV && !query.Has("recurse"),
 	}
+	client := renumber.Client{Seen: seen}
+	if req.Index != 0 {
+		client.Waited = max(time.Since(begun), 1)
+	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	resp.Index, resp.Body = x.table.Number(time.Now(), key, seen, result.Value.(*renumber.Version))
+	resp.Index, resp.Body = x.table.Number(time.Now(), key, client, result.Value.(*renumber.Version))
 	return resp, result.Index, nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -48,10 +49,12 @@ func TestABlockingQueryWaitsOnTheIndexOfThisAgent(t *testing.T) {
 func TestAClientThatIsAheadGetsAHigherIndexAfterAShortWait(t *testing.T) {
 	withWatches(t, func(t *testing.T, ws *stage, f *far) {
 		f.set(pairAt("a", gossiped, "application/json"), nil)
-		first, _ := readKey(t, newIndexes(ws), 0)
+		x := newIndexes(ws)
+		first, _ := readKey(t, x, 0)
 		seen := first.Index + 30<<20 // from an agent whose clock is 30 s ahead
-		resp, took := readKey(t, newIndexes(ws), seen)
-		if want := fmt.Sprintf(`[{"Key":"k","Flags":%d,"ModifyIndex":%d}]`, uint64(gossiped), seen+1); took != time.Second || string(resp.Body) != want {
+		resp, took := readKey(t, x, seen)
+		want := fmt.Sprintf(`[{"Key":"k","Flags":%d,"ModifyIndex":%d}]`, uint64(gossiped), resp.Index)
+		if took != time.Second || resp.Index <= seen || string(resp.Body) != want {
 			t.Errorf("%s at %d after %v", resp.Body, resp.Index, took)
 		}
 	})
@@ -67,6 +70,30 @@ func TestKeysInEtcdAndRawValuesAreNotRenumbered(t *testing.T) {
 		f.set(raw, nil)
 		if resp, _ := readKey(t, x, 0); string(resp.Body) != string(raw.Body) {
 			t.Errorf("raw: %s", resp.Body)
+		}
+	})
+}
+
+func TestAClientThatAlternatesBetweenAgentsBlocksAndDisturbsNobody(t *testing.T) {
+	withWatches(t, func(t *testing.T, ws *stage, f *far) {
+		agents, seen := []*indexes{newIndexes(ws), newIndexes(ws)}, uint64(0)
+		for change := range uint64(3) {
+			f.set(pairAt("a", gossiped+change, "application/json"), nil)
+			time.Sleep(time.Second)
+			synctest.Wait()
+			before, _ := readKey(t, agents[0], 0)
+			for turn := range 8 {
+				time.Sleep(time.Millisecond)
+				resp, took := readKey(t, agents[turn%2], seen)
+				isBlocked := took == time.Minute && resp.Index == seen
+				if isBlocked != (turn >= 3) {
+					t.Errorf("change %d, turn %d: index %d after %v for a client at %d", change, turn, resp.Index, took, seen)
+				}
+				seen = resp.Index
+			}
+			if after, took := readKey(t, agents[0], before.Index); took != time.Minute || string(after.Body) != string(before.Body) {
+				t.Errorf("change %d: another client got %s after %v, and had %s", change, after.Body, took, before.Body)
+			}
 		}
 	})
 }

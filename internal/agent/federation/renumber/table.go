@@ -12,7 +12,13 @@ const (
 	secondBits = 20
 	// entryBytes and recordBytes are roughly the memory that an item and a request take.
 	entryBytes  = 64
-	recordBytes = 512
+	recordBytes = 768
+	// givenMin is how many indexes a record remembers, in addition to one for each item. A client that is further behind
+	// sees all items as changed, which costs it no more than following each change would have.
+	givenMin = 32
+	// stepMax bounds the step between two indexes that are ahead of the clock. The clock still catches up with a response
+	// that changes a thousand times a second.
+	stepMax = 1000
 
 	// keysLead and catalogLead are how far a client's index may be ahead of the clock and of the remote indexes. A higher
 	// one is ignored, because it would raise the indexes of other clients too. Keys are ahead only by the difference between
@@ -33,6 +39,14 @@ type Request struct {
 
 func (r *Request) size() int { return recordBytes + len(r.Path) + len(r.Query) + len(r.Reader) }
 
+// Client is what a blocking query tells about its client. The zero value stands for any other read.
+type Client struct {
+	// Seen is the index that the client has received, perhaps from another agent or from an earlier run of this one.
+	Seen uint64
+	// Waited is how long the query has been blocked. An index that must overtake Seen grows by no more than this time.
+	Waited time.Duration
+}
+
 // entry is the index that an item has got for some content.
 type entry struct{ content, index uint64 }
 
@@ -46,6 +60,21 @@ type record struct {
 	index     uint64 // no item has a larger one
 	numbering uint64 // changes with items
 	used      uint64 // by [Table].calls
+
+	// given has the latest indexes for which it is known what their clients have, in ascending order. Those from index
+	// on stand for the last response.
+	given []uint64
+	// ceiling is the largest index that any client is known to have. The next change gets a larger one.
+	ceiling uint64
+}
+
+// give notes that an index stands for the last response.
+func (r *record) give(index uint64) {
+	r.ceiling = max(r.ceiling, index)
+	if at, isGiven := slices.BinarySearch(r.given, index); !isGiven {
+		r.given = slices.Insert(r.given, at, index)
+		r.given = r.given[max(len(r.given)-givenMin-len(r.items), 0):]
+	}
 }
 
 // remoteItem identifies an item among those of all datacenters.
@@ -76,41 +105,82 @@ func New(bytesMax int) *Table {
 }
 
 // Number returns the index and the body that a client gets for a version of a response. The body is shared, and never changes.
-// The client has received the index seen before, perhaps from an earlier run of the agent. It is 0 if that is unknown.
-func (t *Table) Number(now time.Time, req Request, seen uint64, v *Version) (index uint64, body []byte) {
+//
+// The index equals c.Seen if the client has this response. It is lower if the client may have another one and has not
+// waited yet, or if no agent can have given c.Seen.
+func (t *Table) Number(now time.Time, req Request, c Client, v *Version) (index uint64, body []byte) {
+	if !req.isPlausible(now, c.Seen, v) {
+		c = Client{}
+	}
+	r := t.refresh(now, &req, c.Seen, v)
+	_, isGiven := slices.BinarySearch(r.given, c.Seen)
+	isBehind := isGiven && c.Seen < r.index
+	switch {
+	case c.Seen == 0, c.Seen == r.index, isBehind:
+		return r.index, r.body(v)
+	case c.Seen < r.index:
+		index = r.index
+	case isGiven, v.markedFrom(c.Seen) == c.Seen:
+		index = c.Seen
+	case c.Waited == 0:
+		return r.index, r.body(v)
+	default:
+		index = min(v.markedFrom(c.Seen), c.Seen+max(span(c.Waited), 1))
+	}
+	r.give(index)
+	// The client's index is not one of the record's own, so the items that do not exceed it get that of the response.
+	return index, v.with(func(id uint64) uint64 {
+		if own := r.items[id].index; own > c.Seen {
+			return own
+		}
+		return index
+	})
+}
+
+// refresh returns the record of a request, with a version as its last response. Later changes get an index above seen.
+func (t *Table) refresh(now time.Time, req *Request, seen uint64, v *Version) *record {
 	t.calls++
-	r := t.records[req]
+	r := t.records[*req]
 	if r == nil {
-		r = &record{index: max(t.forgotten[req.IsKV], firstIndex(now, v))}
-		t.records[req] = r
+		r = &record{ceiling: max(t.forgotten[req.IsKV], firstIndex(now, v))}
+		t.records[*req] = r
 		t.bytes += req.size()
 	}
 	r.used = t.calls
+	floor := max(r.ceiling, seen, v.highest)
 	switch {
-	case seen > r.index && req.isPlausible(now, seen, v): // what the client has is unknown, so all items count as changed
-		t.bytes -= len(r.items) * entryBytes
-		r.index, r.items = seen, nil
-		fallthrough
 	case r.status != v.status || r.sum != v.sum:
-		t.update(now, &req, r, v)
+		t.update(req, r, v, t.next(now, floor))
 		t.makeRoom()
 	case !v.isKnown && v.upstream != r.upstream:
 		// An index also covers what the body does not show, such as the values in a list of keys.
 		r.upstream = v.upstream
 		if !hasPairs(v) {
-			r.index = t.next(now, r, v)
+			r.index = t.next(now, floor)
 		}
 	}
 	v.isKnown = true
+	r.give(r.index)
+	r.ceiling = max(r.ceiling, seen)
+	return r
+}
+
+// body returns the body of the last response with the record's own indexes.
+func (r *record) body(v *Version) []byte {
 	if v.numbering != r.numbering {
-		v.numbered, v.numbering = v.with(r.items), r.numbering
+		v.numbered, v.numbering = v.with(func(id uint64) uint64 { return r.items[id].index }), r.numbering
 	}
-	return r.index, v.numbered
+	return v.numbered
 }
 
 func hasPairs(v *Version) bool { return len(v.items) > 0 && v.items[0].isPair }
 
 func indexAt(now time.Time) uint64 { return uint64(max(now.Unix(), 1))<<secondBits + microsOf(now) }
+
+// span returns how much the clock's index grows in a time.
+func span(d time.Duration) uint64 {
+	return uint64(d/time.Second)<<secondBits + uint64(d%time.Second/time.Microsecond)
+}
 
 func microsOf(now time.Time) uint64 { return uint64(now.Nanosecond() / 1000) }
 
@@ -130,18 +200,21 @@ func (r *Request) isPlausible(now time.Time, index uint64, v *Version) bool {
 	if r.IsKV {
 		lead = keysLead
 	}
-	return index <= max(indexAt(now), v.highest)+uint64(lead/time.Second)<<secondBits
+	return index <= max(indexAt(now), v.highest)+span(lead)
 }
 
-// next returns an index above all earlier ones of a record, and not below the clock or the remote indexes.
-func (t *Table) next(now time.Time, r *record, v *Version) uint64 {
+// next returns an index above floor that is not below the clock.
+func (t *Table) next(now time.Time, floor uint64) uint64 {
 	t.last = max(t.last+1, indexAt(now))
-	return max(t.last, r.index+1, v.highest)
+	if t.last > floor {
+		return t.last
+	}
+	// Other agents may count from the same floor, and equal steps would give their responses the same indexes.
+	return floor + 1 + microsOf(now)%stepMax
 }
 
-// update makes a version with another body the last response to a request.
-func (t *Table) update(now time.Time, req *Request, r *record, v *Version) {
-	fresh := t.next(now, r, v)
+// update makes a version with another body the last response to a request. Changed items get the index fresh or a larger one.
+func (t *Table) update(req *Request, r *record, v *Version, fresh uint64) {
 	for i := range v.items { // another request may have taken an item further ahead of the clock
 		fresh = max(fresh, t.latest[remoteItem{req.Datacenter, v.items[i].id}].index+1)
 	}
@@ -168,7 +241,7 @@ func (r *record) keptIndex(it *item, latest entry) uint64 {
 	switch {
 	case latest.index != 0 && latest.content != it.content:
 		return 0
-	case latest.index > r.index: // another request has seen the change first
+	case latest.index > r.ceiling: // another request has seen the change first
 		return latest.index
 	case r.items[it.id].content == it.content:
 		return r.items[it.id].index
@@ -191,7 +264,7 @@ func (t *Table) makeRoom() {
 		}
 		r := t.records[req]
 		t.bytes -= req.size() + len(r.items)*entryBytes
-		t.forgotten[req.IsKV] = max(t.forgotten[req.IsKV], r.index)
+		t.forgotten[req.IsKV] = max(t.forgotten[req.IsKV], r.ceiling)
 		delete(t.records, req)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 var birth = time.Unix(1.8e9, 0)
@@ -66,7 +67,7 @@ func TestAClientThatTakesOnlyHigherIndexesMissesNoChange(t *testing.T) {
 					pairs = append(pairs, api.KVPair{Key: key, Flags: store[key], CreateIndex: gateway, ModifyIndex: gateway})
 				}
 			}
-			index, body := table.Number(now, Request{Path: path, OneKey: path != ""}, 0, Parse(http.StatusOK, gateway, encode(t, pairs), true))
+			index, body := table.Number(now, Request{Path: path, OneKey: path != ""}, Client{}, Parse(http.StatusOK, gateway, encode(t, pairs), true))
 			got := make(map[string]api.KVPair)
 			for _, p := range pairsIn(t, body) {
 				old := seen[path][p.Key]
@@ -94,7 +95,7 @@ func TestAnUnchangedKeyKeepsItsIndexInAllReadsAndAtAllGateways(t *testing.T) {
 		return api.KVPair{Key: key, CreateIndex: index, ModifyIndex: index}
 	}
 	read := func(req Request, pairs ...api.KVPair) (uint64, []api.KVPair) {
-		index, body := table.Number(birth, req, 0, Parse(http.StatusOK, pairs[0].ModifyIndex, encode(t, pairs), true))
+		index, body := table.Number(birth, req, Client{}, Parse(http.StatusOK, pairs[0].ModifyIndex, encode(t, pairs), true))
 		return index, pairsIn(t, body)
 	}
 	first, _ := read(Request{}, pair("a", gossiped+9))
@@ -109,11 +110,19 @@ func TestAnUnchangedKeyKeepsItsIndexInAllReadsAndAtAllGateways(t *testing.T) {
 	}
 }
 
+func TestASingleReadCanWaitOnTheModifyIndexFromAList(t *testing.T) {
+	table, body := New(1<<20), encode(t, []api.KVPair{{Key: "a", ModifyIndex: gossiped}})
+	listed, _ := table.Number(birth, Request{}, Client{}, Parse(http.StatusOK, gossiped, body, true))
+	if index, _ := table.Number(birth, Request{Path: "a", OneKey: true}, Client{Seen: listed}, Parse(http.StatusOK, gossiped, body, true)); index != listed {
+		t.Errorf("the index is %d, want %d", index, listed)
+	}
+}
+
 func TestKeysInEtcdKeepTheirIndexesInAMixedList(t *testing.T) {
 	table, last := New(1<<20), uint64(0)
 	for revision := uint64(7); revision < 9; revision++ {
 		pairs := []api.KVPair{{Key: "a", CreateIndex: gossiped, ModifyIndex: gossiped}, {Key: "lock", CreateIndex: 3, ModifyIndex: revision}}
-		index, body := table.Number(birth, Request{}, 0, Parse(http.StatusOK, gossiped+revision, encode(t, pairs), true))
+		index, body := table.Number(birth, Request{}, Client{}, Parse(http.StatusOK, gossiped+revision, encode(t, pairs), true))
 		if got := pairsIn(t, body); index <= last || got[0].ModifyIndex == gossiped || got[1].CreateIndex != 3 || got[1].ModifyIndex != revision {
 			t.Errorf("%s at %d after %d", body, index, last)
 		}
@@ -132,7 +141,7 @@ func TestOnlyTheChangedItemsOfAServiceGetANewIndex(t *testing.T) {
 			})
 		}
 		entries[1].Checks[0].Status = status
-		index, body := table.Number(birth, Request{}, 0, Parse(http.StatusOK, gossiped, encode(t, entries), true))
+		index, body := table.Number(birth, Request{}, Client{}, Parse(http.StatusOK, gossiped, encode(t, entries), true))
 		if err := json.Unmarshal(body, &entries); err != nil {
 			t.Fatal(err)
 		}
@@ -153,7 +162,7 @@ func TestOnlyTheChangedItemsOfAServiceGetANewIndex(t *testing.T) {
 func TestTheIndexGrowsWithThatOfTheGatewayAlthoughTheBodyStays(t *testing.T) {
 	table := New(1 << 20)
 	number := func(v *Version) uint64 {
-		index, _ := table.Number(birth, Request{}, 0, v)
+		index, _ := table.Number(birth, Request{}, Client{}, v)
 		return index
 	}
 	version := func(index uint64) *Version { return Parse(http.StatusOK, index, []byte(`["a"]`), true) }
@@ -164,13 +173,155 @@ func TestTheIndexGrowsWithThatOfTheGatewayAlthoughTheBodyStays(t *testing.T) {
 	}
 }
 
+// cluster has agents with different clocks, each with a gateway that has its own indexes.
+type cluster struct {
+	t      *testing.T
+	now    time.Time
+	tables []*Table
+	skews  []time.Duration // none is positive
+}
+
+// read is a blocking query for all keys at an agent that has the given flags for them, and gets no change meanwhile.
+func (c *cluster) read(agent int, store map[string]uint64, seen uint64, wait time.Duration) (uint64, []api.KVPair) {
+	c.t.Helper()
+	gateway, pairs := gossiped+1000*uint64(agent), []api.KVPair{}
+	for _, key := range slices.Sorted(maps.Keys(store)) {
+		pairs = append(pairs, api.KVPair{Key: key, Flags: store[key], CreateIndex: gateway, ModifyIndex: gateway})
+	}
+	v := Parse(http.StatusOK, gateway, encode(c.t, pairs), true)
+	index, body := c.tables[agent].Number(c.now.Add(c.skews[agent]), Request{IsKV: true}, Client{Seen: seen}, v)
+	if index <= seen {
+		c.now = c.now.Add(wait)
+		index, body = c.tables[agent].Number(c.now.Add(c.skews[agent]), Request{IsKV: true}, Client{Seen: seen, Waited: wait}, v)
+	}
+	return index, pairsIn(c.t, body)
+}
+
+// replica copies keys as consul-replicate does.
+type replica struct {
+	index uint64
+	flags map[string]uint64
+}
+
+func (r *replica) take(index uint64, pairs []api.KVPair) {
+	if index == r.index {
+		return
+	}
+	flags := make(map[string]uint64)
+	for _, p := range pairs {
+		flags[p.Key] = r.flags[p.Key]
+		if p.ModifyIndex > r.index {
+			flags[p.Key] = p.Flags
+		}
+	}
+	r.index, r.flags = index, flags
+}
+
+// Three clients stay with one agent each, and two go to any of them, while the agents lag and restart.
+func TestClientsThatAlternateBetweenAgentsMissNoChangeAndComeToRest(t *testing.T) {
+	testsize.Slow(t)
+	testsize.Medium(t)
+	for seed := range uint64(50) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		c := &cluster{t: t, now: birth, tables: []*Table{New(1 << 20), New(1 << 20), New(1 << 20)}}
+		c.skews = []time.Duration{0, -time.Duration(random.Int64N(1e7)), -time.Duration(random.Int64N(5e9))}
+		clients, history := make([]replica, 5), []map[string]uint64{{"fixed": 1}}
+		follow := func(client, agent int, store map[string]uint64, wait time.Duration) (isWoken bool) {
+			c.now = c.now.Add(time.Duration(random.Int64N(3e8)))
+			r, seen := &clients[client], clients[client].index
+			index, pairs := c.read(agent, store, seen, wait)
+			r.take(index, pairs)
+			isAbove := slices.ContainsFunc(pairs, func(p api.KVPair) bool { return p.ModifyIndex > index })
+			if index < seen || isAbove || !maps.Equal(r.flags, store) {
+				t.Fatalf("seed %d: client %d has %v after %+v at %d, and had the index %d", seed, client, r.flags, pairs, index, seen)
+			}
+			return index != seen
+		}
+		for range 200 {
+			store := maps.Clone(history[len(history)-1])
+			switch key := []string{"a", "b", "c"}[random.IntN(3)]; random.IntN(20) {
+			case 0:
+				c.tables[random.IntN(3)] = New(1 << 20)
+			case 1:
+				delete(store, key)
+			case 2, 3, 4, 5, 6, 7:
+				store[key] = 1 + random.Uint64N(2)
+			}
+			history = append(history, store)
+			client, agent := random.IntN(5), random.IntN(3)
+			if client < 3 {
+				agent = client
+			}
+			follow(client, agent, history[max(len(history)-1-random.IntN(3), 0)], []time.Duration{time.Second / 10, time.Second}[random.IntN(2)])
+		}
+		store := history[len(history)-1]
+		for round := range 5 {
+			for agent := range 3 {
+				for _, client := range []int{agent, 3, 4} {
+					restsFrom := 2
+					if client == agent {
+						restsFrom = 1
+					}
+					if follow(client, agent, store, time.Second) && round >= restsFrom {
+						t.Fatalf("seed %d: agent %d wakes client %d in round %d without a change", seed, agent, client, round)
+					}
+				}
+			}
+		}
+	}
+}
+
+// After a rollback to release 0.8, clients get the gateway's indexes. The upgrade guide says to restart the gateway,
+// which gives all keys the index of that moment. So no client may have an index that is ahead of the clock.
+func TestARestartOfTheGatewayRepairsARollbackAtAnyTime(t *testing.T) {
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		c := &cluster{t: t, now: birth, tables: []*Table{New(1 << 20), New(1 << 20)}, skews: make([]time.Duration, 2)}
+		client, flags := replica{}, uint64(1)
+		for step := range 100 {
+			flags += random.Uint64N(3) / 2
+			client.take(c.read(step%2, map[string]uint64{"a": flags}, client.index, time.Duration(1+random.Int64N(1e9))))
+			c.now = c.now.Add(time.Millisecond)
+			rolledBack, restarted := client, indexAt(c.now)
+			rolledBack.take(restarted, []api.KVPair{{Key: "a", Flags: flags + 1, ModifyIndex: restarted}})
+			if rolledBack.flags["a"] != flags+1 {
+				t.Fatalf("seed %d, step %d: the client has the index %d, and the restarted gateway %d", seed, step, client.index, restarted)
+			}
+		}
+	}
+}
+
+func TestAClientThatAlternatesLearnsOfAChangedValueInAListOfKeys(t *testing.T) {
+	a, b := New(1<<20), New(1<<20)
+	number := func(table *Table, seen, gateway uint64) uint64 {
+		index, _ := table.Number(birth, Request{}, Client{Seen: seen, Waited: time.Second}, Parse(http.StatusOK, gateway, []byte(`["a"]`), true))
+		return index
+	}
+	number(b, 0, gossiped+1)
+	marked := number(a, number(a, 0, gossiped)+1, gossiped)
+	if index := number(b, marked, gossiped+1); index <= marked {
+		t.Errorf("the index is %d after %d", index, marked)
+	}
+}
+
+func TestTwoAgentsThatAreAheadOfTheClockGiveDifferentIndexesToDifferentResponses(t *testing.T) {
+	a, b, ahead := New(1<<20), New(1<<20), indexAt(birth)+hour
+	readService(t, a, birth, 0, gossiped, api.AgentService{Port: 1, ModifyIndex: 1})
+	readService(t, b, birth, 0, gossiped, api.AgentService{Port: 1, ModifyIndex: 1})
+	first, _ := readService(t, a, birth.Add(1234*time.Microsecond), 0, gossiped, api.AgentService{Port: 2, ModifyIndex: ahead})
+	second, _ := readService(t, b, birth.Add(2345*time.Microsecond), 0, gossiped, api.AgentService{Port: 3, ModifyIndex: ahead})
+	if first == second {
+		t.Errorf("both have the index %d", first)
+	}
+}
+
 // hour is how much a restart adds to the indexes of a remote catalog.
 const hour = 3600 << secondBits
 
 // readService returns the index and the service that a client gets, if the gateway and the service's owner have their own indexes.
 func readService(t *testing.T, table *Table, now time.Time, seen, gateway uint64, s api.AgentService) (index uint64, got api.AgentService) {
 	t.Helper()
-	index, body := table.Number(now, Request{}, seen, Parse(http.StatusOK, gateway, encode(t, s), true))
+	index, body := table.Number(now, Request{}, Client{Seen: seen, Waited: time.Second}, Parse(http.StatusOK, gateway, encode(t, s), true))
 	if err := json.Unmarshal(body, &got); err != nil {
 		t.Fatal(err)
 	}
@@ -217,9 +368,9 @@ func TestKeysStayWithTheClockWhateverTheCatalogAndClientsSay(t *testing.T) {
 		if index, _ := readService(t, table, birth, math.MaxUint64, clock+hour, api.AgentService{ModifyIndex: 1}); index > clock+2*hour {
 			t.Errorf("the catalog has the index %d at %d", index, clock)
 		}
-		table.Number(birth, Request{Path: "other"}, 0, Parse(http.StatusOK, gossiped, nil, false)) // the table forgets the service
+		table.Number(birth, Request{Path: "other"}, Client{}, Parse(http.StatusOK, gossiped, nil, false)) // the table forgets the service
 		keys := Parse(http.StatusOK, gossiped, encode(t, []api.KVPair{{Key: "a", ModifyIndex: gossiped}}), true)
-		if index, _ := table.Number(birth, Request{IsKV: true}, seen, keys); index > clock+100 {
+		if index, _ := table.Number(birth, Request{IsKV: true}, Client{Seen: seen, Waited: time.Second}, keys); index > clock+100 {
 			t.Errorf("the keys have the index %d at %d for a client at %d", index, clock, seen)
 		}
 	}
@@ -230,7 +381,7 @@ func FuzzOnlyIndexesAreReplaced(f *testing.F) {
 	f.Add([]byte(`{"Checks": [{"ModifyIndex": 1}], "CreateIndex": 2, "ModifyIndex": 3}]}"\`))
 	numbers := regexp.MustCompile(`[0-9]+`)
 	f.Fuzz(func(t *testing.T, body []byte) {
-		_, got := New(1<<20).Number(birth, Request{}, 0, Parse(http.StatusOK, gossiped, body, true))
+		_, got := New(1<<20).Number(birth, Request{}, Client{}, Parse(http.StatusOK, gossiped, body, true))
 		if !bytes.Equal(numbers.ReplaceAll(got, nil), numbers.ReplaceAll(body, nil)) || (json.Valid(body) && !json.Valid(got)) {
 			t.Errorf("%q became %q", body, got)
 		}
@@ -246,6 +397,6 @@ func BenchmarkAChangeAmong10000Keys(b *testing.B) {
 	for b.Loop() {
 		flags++
 		body := fmt.Appendf(nil, `[%s{"Key":"z","Flags":%d,"ModifyIndex":%d}]`, keys.Bytes(), flags, uint64(gossiped))
-		table.Number(birth, Request{}, 0, Parse(http.StatusOK, gossiped, body, true))
+		table.Number(birth, Request{}, Client{}, Parse(http.StatusOK, gossiped, body, true))
 	}
 }

@@ -2,6 +2,8 @@ package renumber
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
 	"hash/maphash"
 	"strconv"
 	"strings"
@@ -26,6 +28,7 @@ type Version struct {
 	isKnown   bool   // the table has seen it
 	numbered  []byte // body with the indexes of a record
 	numbering uint64 // the [record].numbering that they are from
+	mark      uint64 // see markedFrom; 0 until it is needed
 }
 
 // item is a JSON object with a ModifyIndex: a KV pair, a node, a service, a check or a prepared query.
@@ -170,8 +173,8 @@ func tokenEnd(body []byte, at int) int {
 	return len(body)
 }
 
-// with returns the body with other indexes. All releases write CreateIndex before ModifyIndex.
-func (v *Version) with(indexes map[uint64]entry) []byte {
+// with returns the body with other indexes for its items. All releases write CreateIndex before ModifyIndex.
+func (v *Version) with(indexOf func(id uint64) uint64) []byte {
 	if len(v.items) == 0 {
 		return v.body
 	}
@@ -187,11 +190,25 @@ func (v *Version) with(indexes map[uint64]entry) []byte {
 		if it.isInEtcd() {
 			continue
 		}
-		index := indexes[it.id].index
+		index := indexOf(it.id)
 		if it.isPair { // the two are always equal in a gossiped key
 			replace(it.created, index)
 		}
 		replace(it.modified, index)
 	}
 	return append(out, v.body[copied:]...)
+}
+
+// markedFrom returns the first index from a given one on whose fraction of a second is a hash of the response.
+// All agents compute the same hash, so it cannot use their seeds.
+func (v *Version) markedFrom(index uint64) uint64 {
+	if v.mark == 0 {
+		head := binary.BigEndian.AppendUint64(nil, uint64(v.status))
+		if len(v.items) == 0 { // only the index shows a change of the values in a list of keys
+			head = binary.BigEndian.AppendUint64(head, v.upstream)
+		}
+		sum := sha256.Sum256(append(head, v.with(func(uint64) uint64 { return 0 })...))
+		v.mark = binary.BigEndian.Uint64(sum[:])
+	}
+	return index + (v.mark-index)%(1<<secondBits)
 }
