@@ -36,13 +36,14 @@
 // new copies of all keys. That happens to a [Keeper] that you make directly from a node. Follow uses the node's
 // LiveMembers instead, which holds the members on the other side for the first ten minutes of a partition. Held
 // members count as suspects and have stand-ins, so their keys do not move. A member is not held if the node had
-// dropped it before noticing the partition, which happens mostly on the smaller side.
+// dropped it before noticing the partition, which happens mostly on the smaller side. A node that starts during a
+// hold can judge only by the members that are still dead. If too few of them failed within the same minute, it takes
+// them for single failures, and all nodes drop them.
 //
 // Membership is eventually consistent, and so are rings. A ring tells you where to look for a key, but not who
 // may write it. Two nodes have different rings while the news of a change spreads, and for as long as a partition
 // lasts. On a healthy network, all nodes name the same owners within 45 s of the last change. That includes nodes
-// that start while dead members are held, and
-// the end of such a hold counts as a change.
+// that start while dead members are held, and the end of such a hold counts as a change.
 //
 // There is one exception. If a member is flapping, which means that it was declared dead several times within
 // minutes, the other nodes delay its return to their rings by one to sixteen minutes. Meanwhile the member is on its

@@ -29,10 +29,9 @@ type Guard struct {
 	// Limit is how long members are held at most, default [GuardLimit].
 	Limit time.Duration
 
-	began time.Time     // of the suspicion; zero: there is none
-	first member.NodeID // the member whose death dates began; zero: there is none
-	low   time.Time     // when the missing members fell below Share; zero: they have not
-	ended time.Time     // end of the last suspicion; members that went missing before it count as dead
+	began time.Time // of the suspicion; zero: there is none
+	low   time.Time // when the missing members fell below Share; zero: they have not
+	ended time.Time // end of the last suspicion; members that went missing before it count as dead
 	lost  int
 	held  map[member.NodeID]bool
 	// counted are the dead members that count toward the suspicion, whether they are held or dropped.
@@ -110,8 +109,8 @@ func (g *Guard) drop(id member.NodeID) {
 // decide begins, continues or ends the suspicion of a partition. Its results are those of [Guard.Look].
 func (g *Guard) decide(now time.Time, present int, absent []absentee) (changed bool, next time.Time) {
 	began := g.began
-	if began.IsZero() || g.dropped[g.first] { // another node has told that the first death was a single failure
-		began, g.first = g.firstDeath(now, absent)
+	if began.IsZero() {
+		began = g.onset(now, present, absent)
 	}
 	c := g.count(began, absent)
 	many := g.isMany(c.missing, present+c.all)
@@ -145,18 +144,34 @@ func (g *Guard) isMany(missing, all int) bool {
 	return g.Share >= 0 && missing >= 2 && missing*100 >= all*cmp.Or(g.Share, GuardShare)
 }
 
-// firstDeath returns when a suspicion would have begun that this node only now has reason for. That is usually now,
+// onset returns when a suspicion would have begun that this node only now has reason for. That is usually now,
 // because each earlier death has led to a drop. A new node, however, finds members that have been dead for minutes. It
-// holds them for as long as the older nodes do.
-func (g *Guard) firstDeath(now time.Time, absent []absentee) (first time.Time, id member.NodeID) {
-	first = now
+// looks for the first death at which the older nodes had reason for a suspicion, and so holds the same members for about
+// as long as they do.
+func (g *Guard) onset(now time.Time, present int, absent []absentee) time.Time {
+	first := now
 	for _, a := range absent {
 		mayBeHeld := a.dead && !g.dropped[a.id] && a.since.After(g.ended) && now.Sub(a.since) < g.limit()
-		if mayBeHeld && a.since.Before(first) {
-			first, id = a.since, a.id
+		if mayBeHeld && a.since.Before(first) && g.wereMany(a.since, present, absent) {
+			first = a.since
 		}
 	}
-	return first, id
+	return first
+}
+
+// wereMany reports whether many members went missing in the minute up to some time.
+func (g *Guard) wereMany(at time.Time, present int, absent []absentee) bool {
+	missing := 0
+	for _, a := range absent {
+		switch {
+		case a.crashed:
+		case a.since.After(at):
+			present++
+		case at.Sub(a.since) < atOnce:
+			missing++
+		}
+	}
+	return g.isMany(missing, present+missing)
 }
 
 // tally is how many of the silent members count.

@@ -45,6 +45,47 @@ func TestASecondFailureDoesNotBringBackADeadMember(t *testing.T) {
 	}
 }
 
+// Nodes of release 0.8 publish no drops, so a new node has only the times of the deaths to go by.
+func TestANewGuardHoldsOnlyMembersThatDiedTogether(t *testing.T) {
+	const s = time.Second
+	for name, c := range map[string]struct {
+		present int
+		deaths  []time.Duration
+		held    int           // the last so many
+		began   time.Duration // of their hold
+	}{
+		"two together":                    {3, []time.Duration{0, 2 * s}, 2, 2 * s},
+		"two within a minute":             {3, []time.Duration{0, 50 * s}, 2, 50 * s},
+		"two single failures":             {3, []time.Duration{0, 70 * s}, 0, 0},
+		"a single failure before a zone":  {5, []time.Duration{0, 70 * s, 71 * s, 72 * s}, 3, 71 * s},
+		"a single failure after a zone":   {5, []time.Duration{0, s, 2 * s, 120 * s}, 4, 2 * s},
+		"a chain of single failures":      {9, []time.Duration{0, 40 * s, 80 * s, 120 * s}, 0, 0},
+		"a chain that ends in three":      {9, []time.Duration{0, 40 * s, 80 * s, 81 * s}, 3, 81 * s},
+		"two pairs that are each too few": {9, []time.Duration{0, 0, 120 * s, 120 * s}, 0, 0},
+	} {
+		start := time.Unix(1e9, 0)
+		var members []*Member
+		for i, at := range c.deaths {
+			members = append(members, &Member{ID: member.NodeID{byte(i)}, State: member.Dead, Standing: member.Silent, Since: start.Add(at)})
+		}
+		for i := range c.present {
+			members = append(members, &Member{ID: member.NodeID{byte(i), 1}, State: member.Alive, Standing: member.Present, Since: start})
+		}
+		for _, after := range []time.Duration{5 * s, 5 * time.Minute} {
+			var g Guard
+			_, end := g.Look(members[len(c.deaths)-1].Since.Add(after), slices.Values(members))
+			for i := range c.deaths {
+				if want := i >= len(c.deaths)-c.held; g.Holds(members[i].ID) != want {
+					t.Errorf("%s, %v later: member %d is held: %t, want %t", name, after, i, !want, want)
+				}
+			}
+			if want := c.began + GuardLimit; c.held > 0 && end.Sub(start) != want {
+				t.Errorf("%s, %v later: the hold ends at %v, want %v", name, after, end.Sub(start), want)
+			}
+		}
+	}
+}
+
 // A node that was cut off during the crashes does not know of them, and would hold these members.
 func TestCrashedMembersAreDisputed(t *testing.T) {
 	now := time.Unix(1e9, 0)

@@ -15,9 +15,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// A member list says who is dead, and roughly since when. From that, a new node can work out whom the others hold, with
-// one exception. Two members that fail together are both held, but a member that fails some seconds before the next is
-// dropped. The list does not tell these cases apart. Near the boundary, even nodes that saw both failures disagree.
+// A member list says who is dead, and roughly since when. From that, a new node can usually work out whom the others
+// hold, but not always. Two members that fail together are both held, but a member that fails some seconds before the
+// next is dropped. The list does not tell these cases apart. Near the boundary, even nodes that saw both failures disagree.
 //
 // A dropped member must not come back, so the nodes can agree only if all of them drop it. While so many members are
 // dead that another node might hold them, a node therefore publishes in its metadata whom it has dropped, and it drops

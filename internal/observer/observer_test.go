@@ -112,7 +112,7 @@ func TestANewNodeDoesNotHoldWhomTheOthersHaveDropped(t *testing.T) {
 	}
 }
 
-// No list names the first member until the others have died. A node that starts just then takes it for one of them.
+// No list names the first member until the others have died, and a node starts just then.
 func TestAnOldDeathDoesNotShortenTheHoldOfANewNode(t *testing.T) {
 	for _, after := range []time.Duration{5500 * time.Millisecond, 6 * time.Second, 6500 * time.Millisecond} {
 		c := start(t, 12, 1)
@@ -132,10 +132,29 @@ func TestAnOldDeathDoesNotShortenTheHoldOfANewNode(t *testing.T) {
 	}
 }
 
+// After the return, the member list looks like that after two single failures.
+func TestAStartThatEndsAHoldLeavesTheLastResorts(t *testing.T) {
+	c := start(t, 8, 0)
+	c.lose(5, 6)
+	c.Advance(2 * time.Minute)
+	c.lose(7)
+	c.requireHeld(t, "n5", "n6", "n7")
+	c.Restart(5)
+	c.Advance(45 * time.Second)
+	c.requireHeld(t)
+	for i := range 5 {
+		for _, m := range c.Node(i).Members() {
+			if !m.Live() && !m.LastResort {
+				t.Errorf("%s is no last resort at n%d", m.Name, i)
+			}
+		}
+	}
+}
+
 func TestAListOutlastsItsAuthor(t *testing.T) {
 	c := start(t, 5, 1)
 	c.lose(3)
-	c.Advance(2 * time.Minute)
+	c.Advance(20 * time.Second)
 	c.lose(4)
 	for i := range 3 {
 		c.Advance(10 * time.Second)
@@ -145,7 +164,7 @@ func TestAListOutlastsItsAuthor(t *testing.T) {
 	if err := c.Start(5).WaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	c.requireHeld(t)
+	c.requireHeld(t, "n4")
 }
 
 func TestOnlyAMemberThatWasDeadHasItsMetadataRepeated(t *testing.T) {

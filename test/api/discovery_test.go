@@ -87,7 +87,8 @@ func TestANewNodeHoldsWhomTheOthersHold(t *testing.T) {
 	})
 }
 
-// Two of five hosts are lost one after the other. Each survivor then restarts as soon as the one before is ready.
+// Two of five hosts are lost within a minute, so that the first is dropped and the second is held. Each survivor then
+// restarts as soon as the one before is ready.
 func TestARollingRestartBringsNoDroppedMemberBack(t *testing.T) {
 	testsize.Medium(t)
 	for _, isGraceful := range []bool{true, false} {
@@ -100,7 +101,7 @@ func TestARollingRestartBringsNoDroppedMemberBack(t *testing.T) {
 			for _, i := range []int32{4, 3} {
 				last.Store(i)
 				closeNode(t, nodes[i])
-				time.Sleep(70 * time.Second)
+				time.Sleep(30 * time.Second)
 			}
 			for restart := range 9 {
 				i := restart % 3
@@ -113,13 +114,13 @@ func TestARollingRestartBringsNoDroppedMemberBack(t *testing.T) {
 				if err := nodes[i].WaitReady(t.Context()); err != nil {
 					t.Fatal(err)
 				}
-				if held := nodes[i].Discovery().Held(); held > 0 && isGraceful {
+				if held := nodes[i].Discovery().Held(); held > 1 && isGraceful {
 					t.Errorf("after restart %d, the node is ready and holds %d members", restart, held)
 				}
 				time.Sleep(200 * time.Millisecond)
 			}
 			for _, n := range nodes[:3] {
-				if held := n.Discovery().Held(); held > 0 {
+				if held := n.Discovery().Held(); held != 1 {
 					t.Errorf("after the restarts (graceful: %v), %s holds %d members", isGraceful, n.Self().Name, held)
 				}
 			}
