@@ -145,7 +145,7 @@ func reachOf(m *view.Member) reach {
 	switch {
 	case m.Self, m.Live() && !m.Unreachable && !m.MetaOverdue:
 		return reachable
-	case m.Held, m.LastResort, m.Live() && !m.Abandoned:
+	case m.Held, m.LastResort, m.Live() && !m.Abandoned: // a program's own catalog.Source may set only Held
 		return doubtful
 	}
 	return missing

@@ -13,6 +13,7 @@ import (
 func TestInstancesBehindAPartitionAreALastResort(t *testing.T) {
 	for name, missing := range map[string]func(*view.Member){
 		"held": held, "unreachable": func(m *view.Member) { m.State, m.Unreachable = member.Suspect, true },
+		"dropped just before": func(m *view.Member) { m.State, m.LastResort = member.Dead, true },
 	} {
 		r := newRig(t, "near", "far")
 		near, far := r.agents[0], r.agents[1]
