@@ -1,6 +1,7 @@
 package views
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/discover"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/ring"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // deeds are what programs do between the faults. Most errors do not matter, because the rules compare reads with reads.
@@ -112,6 +114,7 @@ func (p *program) begin(node anyNode, follow func(changed func(before, after *ri
 	p.keeper = follow(p.onRing)
 	p.subscribe()
 	p.followDrops()
+	p.followHolds()
 	p.Handle(p.ctx, "news", p.onMessage)
 }
 
@@ -267,9 +270,6 @@ func (p *program) onRing(before, after *ring.Ring) {
 func (p *program) followDrops() {
 	dropped := map[member.NodeID]hearsay.Member{}
 	p.HandleEvents(p.ctx, func(_ context.Context, e hearsay.Event) {
-		if e.Kind == hearsay.PartitionOver {
-			p.w.noteChange(ringsAgree) // an earlier end is a result of the last change, and gets no time of its own
-		}
 		if !p.ready.Load() {
 			return
 		}
@@ -283,6 +283,26 @@ func (p *program) followDrops() {
 			} else {
 				delete(dropped, m.ID)
 			}
+		}
+	})
+}
+
+// followHolds checks for how long the node suspects each partition.
+func (p *program) followHolds() {
+	var began time.Time
+	p.HandleEvents(p.ctx, func(_ context.Context, e hearsay.Event) {
+		switch e.Kind {
+		case hearsay.PartitionSuspected:
+			began = cmp.Or(began, e.Time)
+		case hearsay.PartitionOver:
+			if lasted := e.Time.Sub(cmp.Or(began, e.Time)); lasted > view.GuardLimit+time.Second {
+				p.breach("a hold ends after ten minutes", "it has lasted", lasted)
+			}
+			began = time.Time{}
+			p.w.noteEndOfHold()
+		case hearsay.Resync:
+			began = time.Time{}
+		default:
 		}
 	})
 }

@@ -42,9 +42,10 @@ type world struct {
 	sent     int
 	debts    []debt
 
-	mu      sync.Mutex
-	broken  map[string]string // the first breach of each rule
-	changed time.Duration     // the time of the last step, or of the expiry of a hold
+	mu         sync.Mutex
+	broken     map[string]string // the first breach of each rule
+	changed    time.Duration     // the time of the last step, or of the expiry of a hold
+	hasExpired bool              // whether a hold has expired since the last step
 }
 
 // debt is a broadcast that an inbox must get, unless it gets a marker or the sender stops.
@@ -72,12 +73,19 @@ func (w *world) breach(rule, what string) {
 	}
 }
 
-// noteChange notes a change, unless the last change was less than some time ago.
-func (w *world) noteChange(quiet time.Duration) {
+func (w *world) noteStep() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if now := w.hosts.elapsed(); now-w.changed >= quiet {
-		w.changed = now
+	w.changed, w.hasExpired = w.hosts.elapsed(), false
+}
+
+// noteEndOfHold counts the end of a hold as a change, but only at the first node, which the others must follow in time.
+// An end soon after a step is a result of that step, and gets no time of its own.
+func (w *world) noteEndOfHold() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if now := w.hosts.elapsed(); !w.hasExpired && now-w.changed >= ringsAgree {
+		w.changed, w.hasExpired = now, true
 	}
 }
 
@@ -141,7 +149,7 @@ func (w *world) do(s step) {
 		}
 		w.hosts.stop(p, s.verb)
 	}
-	w.noteChange(0)
+	w.noteStep()
 	w.wait(s.then)
 }
 
@@ -153,10 +161,10 @@ func (w *world) start(host int) {
 	w.hosts.start(w.programs[host])
 }
 
-// wait lets time pass, and checks the rules every 45 s and at the end.
+// wait lets time pass, and checks the rules every 45 s from the last change, and at the end.
 func (w *world) wait(d time.Duration) {
 	for {
-		part := min(d, ringsAgree)
+		part := min(d, ringsAgree-w.sinceChange()%ringsAgree)
 		w.hosts.pass(part)
 		if part >= time.Second {
 			w.checkPictures()
