@@ -304,6 +304,28 @@ func TestAClientThatAlternatesLearnsOfAChangedValueInAListOfKeys(t *testing.T) {
 	}
 }
 
+func TestAClientThatAlternatesBlocksOnAResponseWithoutItemsAlthoughTheGatewaysDiffer(t *testing.T) {
+	for _, c := range []struct {
+		status int
+		body   string
+		isJSON bool
+	}{{http.StatusNotFound, "", false}, {http.StatusOK, "[]\n", true}, {http.StatusOK, `["a raw value"]`, false}} {
+		number := func(table *Table, seen, gateway uint64, body string) uint64 {
+			index, _ := table.Number(birth, Request{}, Client{Seen: seen, Waited: time.Second}, Parse(c.status, gateway, []byte(body), c.isJSON))
+			return index
+		}
+		a, b := New(1<<20), New(1<<20)
+		number(b, 0, gossiped+1, c.body)
+		marked := number(a, number(a, 0, gossiped, c.body)+1, gossiped, c.body)
+		if index := number(b, marked, gossiped+1, c.body); index != marked {
+			t.Errorf("%+v: the index is %d after %d", c, index, marked)
+		}
+		if index := number(New(1<<20), marked, gossiped+1, "[1]"); index <= marked {
+			t.Errorf("%+v: another body has the index %d after %d", c, index, marked)
+		}
+	}
+}
+
 func TestTwoAgentsThatAreAheadOfTheClockGiveDifferentIndexesToDifferentResponses(t *testing.T) {
 	a, b, ahead := New(1<<20), New(1<<20), indexAt(birth)+hour
 	readService(t, a, birth, 0, gossiped, api.AgentService{Port: 1, ModifyIndex: 1})

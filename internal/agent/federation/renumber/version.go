@@ -24,6 +24,8 @@ type Version struct {
 	body     []byte
 	sum      uint64 // of body
 	items    []item // in the order of their indexes in body
+	// hasOnlyNames is set for a list of keys or services, where nothing but the index shows that one of them has changed.
+	hasOnlyNames bool
 
 	isKnown   bool   // the table has seen it
 	numbered  []byte // body with the indexes of a record
@@ -52,6 +54,7 @@ func Parse(status int, index uint64, body []byte, isJSON bool) *Version {
 	v := &Version{status: status, upstream: index, highest: index, body: body, sum: maphash.Bytes(seed, body)}
 	if isJSON {
 		v.items = itemsIn(body)
+		v.hasOnlyNames = len(v.items) == 0 && bytes.ContainsRune(body, '"')
 	}
 	for i := range v.items {
 		v.highest = max(v.highest, v.items[i].modified.value)
@@ -200,11 +203,11 @@ func (v *Version) with(indexOf func(id uint64) uint64) []byte {
 }
 
 // markedFrom returns the first index from a given one on whose fraction of a second is a hash of the response.
-// All agents compute the same hash, so it cannot use their seeds.
+// All agents compute the same hash, so it cannot use their seeds. Only a list of names may have another hash at each gateway.
 func (v *Version) markedFrom(index uint64) uint64 {
 	if v.mark == 0 {
 		head := binary.BigEndian.AppendUint64(nil, uint64(v.status))
-		if len(v.items) == 0 { // only the index shows a change of the values in a list of keys
+		if v.hasOnlyNames {
 			head = binary.BigEndian.AppendUint64(head, v.upstream)
 		}
 		sum := sha256.Sum256(append(head, v.with(func(uint64) uint64 { return 0 })...))
