@@ -15,7 +15,7 @@ import (
 
 const (
 	// watchesMax bounds the blocking queries of a stage in each lane, and watchesBytes the responses that it
-	// keeps beyond those that clients wait for. Those that have been renumbered take twice their size.
+	// keeps beyond those that clients wait for. Those that have been renumbered take two or three times their size.
 	watchesMax   = 8192
 	watchesBytes = 64 << 20
 	// callMax is how long a call may take beyond its wait while its path makes progress.

@@ -58,6 +58,7 @@ type record struct {
 	items    map[uint64]entry // by ID
 
 	index     uint64 // no item has a larger one
+	oldest    uint64 // no item has a smaller one
 	numbering uint64 // changes with items
 	used      uint64 // by [Table].calls
 
@@ -116,25 +117,19 @@ func (t *Table) Number(now time.Time, req Request, c Client, v *Version) (index 
 	_, isGiven := slices.BinarySearch(r.given, c.Seen)
 	isBehind := isGiven && c.Seen < r.index
 	switch {
-	case c.Seen == 0, c.Seen == r.index, isBehind:
+	case c.Seen < r.oldest, c.Seen == r.index, isBehind: // the record's own indexes show all that the client lacks
 		return r.index, r.body(v)
-	case c.Seen < r.index:
+	case c.Seen < r.index: // the client may lack any item
 		index = r.index
-	case isGiven, v.markedFrom(c.Seen) == c.Seen:
+	case isGiven, v.markedFrom(c.Seen) == c.Seen: // the client has this response
 		index = c.Seen
-	case c.Waited == 0:
+	case c.Waited == 0: // the client may have a change that has yet to arrive here
 		return r.index, r.body(v)
-	default:
+	default: // the index must not get further ahead of the clock, so a short wait may not reach the mark
 		index = min(v.markedFrom(c.Seen), c.Seen+max(span(c.Waited), 1))
 	}
 	r.give(index)
-	// The client's index is not one of the record's own, so the items that do not exceed it get that of the response.
-	return index, v.with(func(id uint64) uint64 {
-		if own := r.items[id].index; own > c.Seen {
-			return own
-		}
-		return index
-	})
+	return index, v.allAt(index)
 }
 
 // refresh returns the record of a request, with a version as its last response. Later changes get an index above seen.
@@ -210,6 +205,7 @@ func (t *Table) next(now time.Time, floor uint64) uint64 {
 		return t.last
 	}
 	// Other agents may count from the same floor, and equal steps would give their responses the same indexes.
+	// With these steps, that still happens about once in stepMax times.
 	return floor + 1 + microsOf(now)%stepMax
 }
 
@@ -219,11 +215,13 @@ func (t *Table) update(req *Request, r *record, v *Version, fresh uint64) {
 		fresh = max(fresh, t.latest[remoteItem{req.Datacenter, v.items[i].id}].index+1)
 	}
 	items := make(map[uint64]entry, len(v.items))
+	r.oldest = fresh
 	for i := range v.items {
 		it := &v.items[i]
 		key := remoteItem{req.Datacenter, it.id}
 		e := entry{it.content, cmp.Or(r.keptIndex(it, t.latest[key]), fresh)}
 		items[it.id], t.latest[key] = e, e
+		r.oldest = min(r.oldest, e.index)
 	}
 	switch {
 	case hasPairs(v) && req.OneKey:

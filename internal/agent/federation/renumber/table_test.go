@@ -326,6 +326,29 @@ func TestAClientThatAlternatesBlocksOnAResponseWithoutItemsAlthoughTheGatewaysDi
 	}
 }
 
+func TestClientsWithUnknownIndexesShareOneBody(t *testing.T) {
+	version := func(flags uint64) *Version {
+		pairs := []api.KVPair{{Key: "a", ModifyIndex: gossiped}, {Key: "b", Flags: flags, ModifyIndex: gossiped}}
+		return Parse(http.StatusOK, gossiped, encode(t, pairs), true)
+	}
+	clock := indexAt(birth)
+	for name, seen := range map[string]uint64{
+		"an earlier run": clock - 100, "an earlier response": clock + 100, "a later response": clock + span(5*time.Second),
+	} {
+		table, v, now := New(1<<20), version(2), birth.Add(time.Second)
+		table.Number(birth, Request{}, Client{}, version(1))
+		_, first := table.Number(now, Request{}, Client{Seen: seen, Waited: time.Second}, v)
+		_, own := table.Number(now, Request{}, Client{}, v)
+		_, second := table.Number(now, Request{}, Client{Seen: seen - 1, Waited: time.Second}, v)
+		if &first[0] != &second[0] {
+			t.Errorf("%s: each client has its own copy", name)
+		}
+		if seen < clock && !bytes.Equal(first, own) { // or an index would fall in the client's next response
+			t.Errorf("%s: the client has %s, and others have %s", name, first, own)
+		}
+	}
+}
+
 func TestTwoAgentsThatAreAheadOfTheClockGiveDifferentIndexesToDifferentResponses(t *testing.T) {
 	a, b, ahead := New(1<<20), New(1<<20), indexAt(birth)+hour
 	readService(t, a, birth, 0, gossiped, api.AgentService{Port: 1, ModifyIndex: 1})

@@ -30,6 +30,8 @@ type Version struct {
 	isKnown   bool   // the table has seen it
 	numbered  []byte // body with the indexes of a record
 	numbering uint64 // the [record].numbering that they are from
+	uniform   []byte // body with one index for all items
+	uniformAt uint64 // that index
 	mark      uint64 // see markedFrom; 0 until it is needed
 }
 
@@ -200,6 +202,15 @@ func (v *Version) with(indexOf func(id uint64) uint64) []byte {
 		replace(it.modified, index)
 	}
 	return append(out, v.body[copied:]...)
+}
+
+// allAt returns the body with one index for all items. It keeps the last result, since clients from other agents
+// arrive together after a change, and mostly get the same index.
+func (v *Version) allAt(index uint64) []byte {
+	if v.uniformAt != index {
+		v.uniform, v.uniformAt = v.with(func(uint64) uint64 { return index }), index
+	}
+	return v.uniform
 }
 
 // markedFrom returns the first index from a given one on whose fraction of a second is a hash of the response.
