@@ -18,12 +18,12 @@
 // of a blocking query carries the invariant across a restart of this agent.
 //
 // Two agents give different indexes to the same response, and a client behind a load balancer takes them from one to
-// the other. An agent cannot tell what such a client has, so it shows all items as changed, to that client alone. If it
-// must overtake the client's index for that, it chooses one whose low 20 bits are a hash of the response. An agent with the
-// same response accepts that index as it is, so the client blocks again. The hash is consulted only for an unknown
-// index above the agent's own. A client that has a different response is in that position only if one agent or its clock
-// lags, and is then mistaken once in a million times. Ordinary indexes have no hash, because they would be up to
-// a second away from the clock.
+// the other. An agent cannot tell what such a client has, so it shows all items as changed, to that client alone. If
+// the client's index is above the agent's own, the agent must overtake it, and two agents could do that in turn forever.
+// So the agent chooses a marked index: one whose low 20 bits are a hash of the response. Another agent with the same
+// response accepts a marked index as it is, and the client blocks again. Only an unknown index above the agent's own is
+// tested for the mark, and that of a different response passes once in a million times. Ordinary indexes have no mark,
+// because it would move them up to a second ahead of the clock.
 //
 // Keys that are stored in etcd keep its indexes, since those are the same at all gateways, and clients pass them to cas.
 //
