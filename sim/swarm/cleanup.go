@@ -74,6 +74,8 @@ func (cl *cleanup) follow(p *process, w *written) holding {
 	switch {
 	case is == was.holding:
 		return is
+	case is == unknown && p == w.by && cl.history.mayBeRepeated(w):
+		return is
 	case is < was.holding:
 		cl.checker.Fail(check.S2, p.slot, "it has gone back to an earlier state of a write of %q", w.entry.Key())
 	case was.holding == unknown:

@@ -174,7 +174,10 @@ func (ds *disks) begin(slot int) saved {
 		s.records = append(s.records, cloned(changes)...)
 	}
 	s.number++
-	if changes == nil || s.number%compactEvery == 0 {
+	switch {
+	case changes == nil: // the store asks for a snapshot, so the journal need not lead to its state
+		s.records = stateOf(m)
+	case s.number%compactEvery == 0:
 		ds.compare(slot)
 		s.records = stateOf(m)
 	}

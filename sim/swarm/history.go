@@ -33,6 +33,7 @@ type written struct {
 	dot    wire.Dot
 	number int // in history.all
 	writer int
+	by     *process
 	had    []bool // by slot: one of its processes has known the write
 	// ended: some node has known the write without holding its value.
 	ended bool
@@ -136,7 +137,7 @@ func (h *history) started(slot int, from memory) *process {
 
 // wrote notes what a node has just written.
 func (h *history) wrote(slot int, e *facts.Entry) *written {
-	w := &written{entry: e, dot: e.Dot(), number: len(h.all), writer: slot, had: make([]bool, h.c.Len())}
+	w := &written{entry: e, dot: e.Dot(), number: len(h.all), writer: slot, by: h.running[slot], had: make([]bool, h.c.Len())}
 	h.all, h.byDot[w.dot] = append(h.all, w), w
 	h.byKey[e.Key()] = append(h.byKey[e.Key()], w)
 	for _, p := range h.running {
@@ -149,7 +150,16 @@ func (h *history) wrote(slot int, e *facts.Entry) *written {
 
 // isLatest reports whether no other write can have replaced one.
 func (h *history) isLatest(w *written) bool {
-	return !slices.ContainsFunc(h.byKey[w.entry.Key()], func(x *written) bool { return x != w && x.entry.Time() >= w.entry.Time() })
+	mayReplace := func(x *written) bool { return x != w && x.entry.Time() >= w.entry.Time() }
+	return !slices.ContainsFunc(h.byKey[w.entry.Key()], mayReplace) && !h.mayBeRepeated(w)
+}
+
+// mayBeRepeated reports whether a process may have repeated its write in a new epoch, and given up the old dot. It does that
+// after a rollback of its memory; see core/facts/rollback.go. The swarm has no such fault, but a peer that keeps no record of a
+// forgotten deletion gives the writer the same answer as a peer that knows the dot as another write.
+func (h *history) mayBeRepeated(w *written) bool {
+	self, _ := w.by.Lookup(w.dot.Origin)
+	return h.s.buggified(forgottenNone) && self.Claim.Epoch > w.dot.Epoch
 }
 
 // hasHad reports whether a node knows a write, or has known it.
