@@ -72,6 +72,28 @@ func (o *Oracle) isFirstAfterWait(node int) bool {
 	return slices.Equal(answered, []int{node}) && o.c.Now()-o.nodes[node].run.began >= patience
 }
 
+// hasFactsOf reports whether a run has met an agent that had answered and is now down, and has all facts that this agent showed when
+// the run began. The run may then have finished its initial sync long ago, and have waited for a second cluster since. If the
+// agent showed no facts, nothing is proven.
+func (o *Oracle) hasFactsOf(r *run, source int) bool {
+	n := &o.nodes[source]
+	if n.run != nil || !slices.Contains(r.met, source) || !n.left.past.answered {
+		return false
+	}
+	hasAny := false
+	for _, key := range o.store.keys {
+		w := n.left.shown[key]
+		if w == nil || n.left.seen[w] >= r.began {
+			continue
+		}
+		if o.lacks(r, w) {
+			return false
+		}
+		hasAny = hasAny || (w.by.node != r.node && r.knows(w))
+	}
+	return hasAny
+}
+
 // Founds says that an agent has begun to answer. If it does so for the first time, and no other agent has answered
 // during its run, it founds a cluster. seeds are its seeds other than itself. An agent without any may found one at once.
 func (o *Oracle) Founds(node int, seeds []int) {
@@ -87,9 +109,10 @@ func (o *Oracle) Founds(node int, seeds []int) {
 	o.checked(Founding)
 	mayBeSource := func(i int) bool {
 		n := &o.nodes[i]
-		// One that has stopped may have sent its last batch before.
 		runs := n.run != nil && n.run.past.answered
-		return i != node && o.c.Lists(node, i) != Unlisted && (runs || n.answered != 0 && o.c.Now()-n.stopped < patience/2)
+		// One that has stopped may have sent its last batch before.
+		hasJustStopped := n.answered != 0 && o.c.Now()-n.stopped < patience/2
+		return i != node && o.c.Lists(node, i) != Unlisted && (runs || hasJustStopped || o.hasFactsOf(r, i))
 	}
 	if o.lenient(MayHaveSynced, len(o.where(mayBeSource)) > 0) {
 		return

@@ -455,3 +455,33 @@ func TestAMemberThatOneListsAsDeadCountsUntilItIsForgotten(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAgentIsNoFounderOnlyIfItHasAllFactsOfItsSource(t *testing.T) {
+	for _, c := range []struct {
+		written, copied []string
+		founds          bool
+	}{
+		{[]string{"a", "b"}, []string{"a", "b"}, false},
+		{[]string{"a", "b"}, []string{"a"}, true},
+		{nil, nil, true},
+	} {
+		s := newStage()
+		s.Founds(1, nil)
+		s.Stopped(0, false)
+		for _, key := range c.written {
+			s.write(key, "1")
+		}
+		s.now += time.Minute
+		s.Started(0, nil)
+		s.Meets(0, 1)
+		for _, key := range c.copied {
+			s.show(key, "1", 0)
+		}
+		s.Stopped(1, false)
+		s.now += patience
+		s.Founds(0, []int{1})
+		if slices.Contains(s.found, Founding) != c.founds {
+			t.Errorf("%+v: found %v", c, s.found)
+		}
+	}
+}
