@@ -20,6 +20,7 @@ const (
 	ReplacedPart
 	DeletedGap
 	ExpiredPart
+	SkippedWrite
 	NotAllHadIt
 	MayHaveSynced
 	SlowLookups
@@ -57,6 +58,7 @@ var Leniencies = [...]struct {
 	ReplacedPart:      {6, "a member is stale, and may have a part of a slow member's writes under a newer value"},
 	DeletedGap:        {6, "a member is stale, and may still lack a slow member's write that has been deleted since"},
 	ExpiredPart:       {6, "a member is stale, and an expired write of a slow member may have overtaken an earlier write"},
+	SkippedWrite:      {6, "a member is stale, and may have just skipped an overwritten write whose record was dropped"},
 	NotAllHadIt:       {7, "an agent answers without a write that not all others showed at its start"},
 	MayHaveSynced:     {7, "a new agent beside one that has answered is not taken for a founder"},
 	SlowLookups:       {8, "the lookups of a slow member are not checked"},

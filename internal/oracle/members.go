@@ -178,7 +178,8 @@ func (o *Oracle) stayCurrent(group []int) {
 		}
 		switch {
 		case o.except(ArrivesInPart, o.arrivesInPart(group)), o.lenient(ReplacedPart, o.partMayBeReplaced(group)),
-			o.lenient(DeletedGap, o.gapMayBeDeleted(group)), o.lenient(ExpiredPart, o.partMayHaveExpired(group)):
+			o.lenient(DeletedGap, o.gapMayBeDeleted(group)), o.lenient(ExpiredPart, o.partMayHaveExpired(group)),
+			o.lenient(SkippedWrite, o.mayHaveSkipped(r)):
 			if r.stale != 0 {
 				o.countUndecided(-1)
 			}
@@ -321,6 +322,18 @@ func (o *Oracle) gapMayBeDeleted(group []int) bool {
 		}
 	}
 	return false
+}
+
+// mayHaveSkipped reports whether a run may have just learned of a write without its key, since the writer has overwritten it and
+// the record is gone. To keep guarantee 5, the run must then be stale until a peer has told it which of its values are dead.
+func (o *Oracle) mayHaveSkipped(r *run) bool {
+	return o.FewRecords && slices.ContainsFunc(o.store.all, func(w *Write) bool {
+		_, wasShown := r.seen[w]
+		if w.by == r || wasShown || o.c.Now()-w.at >= o.bounds.Notice/4 {
+			return false
+		}
+		return slices.ContainsFunc(o.store.byKey[w.Key], func(later *Write) bool { return later.by == w.by && later.replaces[w] })
+	})
 }
 
 // isSlowWrite reports whether a write was made during the present fault, by a process outside a group that the group still hears.

@@ -75,6 +75,9 @@ type Oracle struct {
 	Tally Tally // of this run, so each count of runs is 0 or 1
 	// Refusing is set if a host refuses connections while its node is down.
 	Refusing bool
+	// FewRecords is set if a store may drop the record of a write as soon as its writer has overwritten it. With the
+	// default limits, that takes many thousands of writes.
+	FewRecords bool
 
 	c      Cluster
 	bounds Bounds

@@ -485,3 +485,30 @@ func TestAnAgentIsNoFounderOnlyIfItHasAllFactsOfItsSource(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyASkippedWriteExcusesAStaleMemberAndOnlyBriefly(t *testing.T) {
+	for _, c := range []struct {
+		fewRecords bool
+		sawFirst   bool
+		secondKey  string
+		later      time.Duration
+		excused    bool
+	}{
+		{true, false, "a", 0, true},
+		{false, false, "a", 0, false},
+		{true, true, "a", 0, false},
+		{true, false, "b", 0, false},
+		{true, false, "a", notice / 4, false},
+	} {
+		s := newStage()
+		s.FewRecords = c.fewRecords
+		s.write("a", "1", choose(c.sawFirst, everybody, []int{0, 3})...)
+		s.stale[2] = true
+		s.write(c.secondKey, "2", everybody...)
+		s.now += c.later
+		s.stayCurrent(everybody)
+		if slices.Contains(s.found, StaysCurrent) == c.excused {
+			t.Errorf("%+v: found %v", c, s.found)
+		}
+	}
+}

@@ -113,6 +113,7 @@ func (r *run) connect(cfg config) {
 	r.witness = &witness{play: p, roster: r.roster, paths: paths, faults: r.faults, discovery: r.discovery}
 	p.oracle = oracle.New(r.witness, slots, p.s.bounds(), p.violated)
 	p.oracle.Refusing = p.s.Network.Refuse
+	p.oracle.FewRecords = p.s.buggified(recordsFew)
 
 	r.talk = &talk{
 		play: p, roster: r.roster, marker: r.marker, said: r.said,
