@@ -20,6 +20,15 @@ func (o *Oracle) Put(node int, key, value string) {
 	r.puts = append(slices.DeleteFunc(r.puts, func(p put) bool { return p.key == key }), put{key, value, o.c.Now()})
 }
 
+// Republished says that a node has begun a new epoch while it runs. Its metadata and services then spread anew, as after a restart.
+func (o *Oracle) Republished(node int) {
+	r := o.nodes[node].run
+	r.changed = o.c.Now()
+	for i := range r.puts {
+		r.puts[i].at = r.changed
+	}
+}
+
 // holders counts the nodes that have shown a write for longer than it takes to pass it on.
 func (o *Oracle) holders(nodes []int, w *Write) (count int) {
 	for _, i := range nodes {

@@ -512,3 +512,17 @@ func TestOnlyASkippedWriteExcusesAStaleMemberAndOnlyBriefly(t *testing.T) {
 		}
 	}
 }
+
+func TestRepublishedMetadataMustArriveWithinTheBound(t *testing.T) {
+	for later, isLate := range map[time.Duration]bool{notice - 1: false, notice: true} {
+		s := newStage()
+		s.Put(1, "a", "1")
+		s.now += time.Hour
+		s.Republished(1)
+		s.now += later
+		s.flow(everybody)
+		if slices.Contains(s.found, Flows) != isLate {
+			t.Errorf("missing after %v: found %v", later, s.found)
+		}
+	}
+}

@@ -260,6 +260,7 @@ func (r *run) Stepped(slot int, now time.Duration, out *core.Output) {
 	}
 	r.metadata.Stepped(slot, now, out)
 	r.said.Stepped(slot, now, out)
+	r.witness.stepped(slot, out)
 	r.history.stepped(slot, out)
 	r.cleanup.stepped(r.history.running[slot], out)
 	r.firstSync.stepped(slot)

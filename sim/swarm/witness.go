@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/oracle"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim/check"
@@ -50,6 +52,19 @@ func (w *witness) watch() {
 	w.c.After(tickEvery, w.watch)
 	w.oracle.Carried(int64(wireBytes(w.c.Stats())))
 	w.oracle.Tick()
+}
+
+// stepped tells the oracle of a node that begins a new epoch since its memory seems to have been rolled back. A peer gives
+// that impression if a leap of its clock has expired a recent message, or if it keeps no record of a new deletion. In other
+// schedules a node has no reason to do so long after its start.
+func (w *witness) stepped(slot int, out *core.Output) {
+	isOutdated := func(e effect.Event) bool { return e.Kind == effect.SelfOutdated }
+	if !slices.ContainsFunc(out.Events, isOutdated) {
+		return
+	}
+	if w.s.uses(Jump) || w.s.buggified(forgottenNone) {
+		w.oracle.Republished(slot)
+	}
 }
 
 // Now implements [oracle.Cluster].
