@@ -29,6 +29,8 @@ func (d *discovery) look(slot int, out *services.Output) {
 	}
 	d.oracle.Serves(slot, usable)
 	d.save(h, out)
+	standing := func(owner int) offers.Standing { return d.standing(slot, owner) }
+	d.offers.Reaches(slot, standing)
 	settled := len(a.events) == 0 && !a.delivering
 	if !settled && !slices.Contains(out.Changed, services.TopicServices()) {
 		return
@@ -38,16 +40,20 @@ func (d *discovery) look(slot int, out *services.Output) {
 		d.offers.Look(slot, answers)
 		return
 	}
-	d.offers.Settled(slot, a.now(), answers, func(owner int) offers.Standing {
-		m, known := a.LookupID(d.c.ID(owner))
-		inDoubt := m.Unreachable || m.MetaOverdue
-		return offers.Standing{
-			Version: d.version(slot, owner), Known: known, Reachable: m.Self || known && m.Live() && !inDoubt,
-			Suspected: m.Confirmed, Doubted: m.LastResort || m.Live() && inDoubt && !m.Abandoned, Namesake: d.isNamesake(owner),
-			Rebuilt: d.isRebuilt(owner, a.LookupID),
-		}
-	})
+	d.offers.Settled(slot, a.now(), answers, standing)
 	d.lookAtIndexes(slot)
+}
+
+// standing returns how the agent of a slot sees the owner of some instances.
+func (d *discovery) standing(slot, owner int) offers.Standing {
+	a := d.hosts[slot].agent
+	m, known := a.LookupID(d.c.ID(owner))
+	inDoubt := m.Unreachable || m.MetaOverdue
+	return offers.Standing{
+		Version: d.version(slot, owner), Known: known, Reachable: m.Self || known && m.Live() && !inDoubt,
+		Suspected: m.Confirmed, Doubted: m.LastResort || m.Live() && inDoubt && !m.Abandoned, Namesake: d.isNamesake(owner),
+		Rebuilt: d.isRebuilt(owner, a.LookupID),
+	}
 }
 
 // isRebuilt reports whether a later identity has the node and the name of a slot, and an agent lists that as alive.

@@ -189,6 +189,17 @@ func (c *Checker) compareSuspects(node int, answers []Shown, suspected []bool) {
 	}
 }
 
+// Reaches ends the doubt about the owners that an agent can reach. Call it after each step of the catalog, since an owner may
+// return and vanish again between two calls of [Checker.Settled].
+func (c *Checker) Reaches(node int, standing func(owner int) Standing) {
+	doubted := c.readers[node].doubted
+	for i := range doubted {
+		if !doubted[i].IsZero() && standing(i).Reachable {
+			doubted[i] = time.Time{}
+		}
+	}
+}
+
 // Settled checks answers of an agent that has handled all events. now is by its clock.
 func (c *Checker) Settled(node int, now time.Time, answers []Shown, standing func(owner int) Standing) {
 	r := &c.readers[node]
