@@ -189,7 +189,7 @@ func (c *Cluster) knock(from int, addr netip.AddrPort) {
 		return
 	}
 	fault, down := c.net.faults[c.net.link(from, to)], c.nodes[to].machine == nil
-	cut := !c.net.open(from, to) || !c.net.open(to, from)
+	cut := !c.net.open(from, to) || !c.net.open(to, from) || c.meddlerCuts(from, to)
 	switch {
 	case !cut && (fault.TCP == TCPRefused || down && c.net.model.Refuse):
 		c.refuseStream(from, to, 2*c.net.model.Latency)

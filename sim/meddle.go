@@ -27,6 +27,18 @@ type Fate struct {
 	Payload []byte
 }
 
+// cutter is a Meddler that cuts links, as that of the swarm does. A knock is no packet, so Meddle cannot stop it.
+type cutter interface {
+	// Cuts reports whether the link between two nodes is cut in either direction.
+	Cuts(a, b int) bool
+}
+
+// meddlerCuts reports whether the Meddler lets no connection pass between two nodes.
+func (c *Cluster) meddlerCuts(a, b int) bool {
+	meddler, ok := c.opts.Meddle.(cutter)
+	return ok && meddler.Cuts(a, b)
+}
+
 // meddle applies the fate of a packet. It returns the packet to deliver, its extra delay, and
 // whether it is lost.
 func (c *Cluster) meddle(from, to int, p *core.Packet) (*core.Packet, time.Duration, bool) {

@@ -54,6 +54,15 @@ func (m *meddler) open(f *Fault) {
 // close ends all faults on links.
 func (m *meddler) close() { m.windows = nil }
 
+// Cuts tells the simulator whether a cut keeps two slots from opening a connection, which needs both directions.
+func (m *meddler) Cuts(from, to int) bool {
+	a, b := m.roster.nodes[from], m.roster.nodes[to]
+	return slices.ContainsFunc(m.windows, func(w *window) bool {
+		there, back := w.from[a] && w.to[b], w.from[b] && w.to[a]
+		return w.Op == Cut && (there || back)
+	})
+}
+
 // Meddle implements [sim.Meddler].
 func (m *meddler) Meddle(from, to int, p *core.Packet) sim.Fate {
 	var fate sim.Fate
