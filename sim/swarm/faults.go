@@ -184,6 +184,7 @@ func (p *play) disturb(light bool, d time.Duration, slots ...int) {
 
 func (fs *faults) freeze(slot int, op Op, length time.Duration) {
 	if op == Suspend {
+		fs.oracle.Tick() // the node may have joined since the last tick
 		fs.c.Suspend(slot)
 		fs.oracle.Suspended(slot, length)
 	} else {
