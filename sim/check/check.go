@@ -216,7 +216,7 @@ type Checker struct {
 	members  int    // the most members allowed in a table
 	warped   []bool // nodes whose clock is not that of the cluster
 
-	isRetiring bool // the event that is being checked is part of an operator's force-leave
+	isRetiring bool // the event that is being checked is part of a retirement, which an operator has ordered at this or another node
 }
 
 // instant counts what a node did at one time.

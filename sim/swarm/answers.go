@@ -50,8 +50,8 @@ func (d *discovery) standing(slot, owner int) offers.Standing {
 	m, known := a.LookupID(d.c.ID(owner))
 	inDoubt := m.Unreachable || m.MetaOverdue
 	return offers.Standing{
-		Version: d.version(slot, owner), Known: known, Reachable: m.Self || known && m.Live() && !inDoubt,
-		Suspected: m.Confirmed, Doubted: m.LastResort || m.Live() && inDoubt && !m.Abandoned, Namesake: d.isNamesake(owner),
+		Version: d.version(slot, owner), Known: known, Reachable: m.Self || (known && m.Live() && !inDoubt),
+		Suspected: m.Confirmed, Doubted: m.LastResort || (m.Live() && inDoubt && !m.Abandoned), Namesake: d.isNamesake(owner),
 		Rebuilt: d.isRebuilt(owner, a.LookupID),
 	}
 }
