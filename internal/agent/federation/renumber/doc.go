@@ -25,6 +25,10 @@
 // tested for the mark, and that of a different response passes once in a million times. Ordinary indexes have no mark,
 // because it would move them up to a second ahead of the clock.
 //
+// The invariant has two more gaps for such a client. While a catalog is ahead of the clock, two agents may give the
+// same index to different responses; see [Table.next]. And an agent takes a very old index for one of its own, so
+// the client keeps a short-lived value that only the other agent has seen.
+//
 // Keys that are stored in etcd keep its indexes, since those are the same at all gateways, and clients pass them to cas.
 //
 // version.go finds and replaces the indexes in a body, and table.go chooses the new ones.

@@ -13,8 +13,7 @@ const (
 	// entryBytes and recordBytes are roughly the memory that an item and a request take.
 	entryBytes  = 64
 	recordBytes = 768
-	// givenMin is how many indexes a record remembers, in addition to one for each item. A client that is further behind
-	// sees all items as changed, which costs it no more than following each change would have.
+	// givenMin is how many indexes a record remembers, in addition to one for each item.
 	givenMin = 32
 	// stepMax bounds the step between two indexes that are ahead of the clock. The clock still catches up with a response
 	// that changes a thousand times a second.
@@ -65,6 +64,9 @@ type record struct {
 	// given has the latest indexes for which it is known what their clients have, in ascending order. Those from index
 	// on stand for the last response.
 	given []uint64
+	// expired is the largest index that no longer fits into given. All indexes up to it count as the record's own, or
+	// a slow client would see the indexes of unchanged items rise and fall again.
+	expired uint64
 	// ceiling is the largest index that any client is known to have. The next change gets a larger one.
 	ceiling uint64
 }
@@ -74,7 +76,9 @@ func (r *record) give(index uint64) {
 	r.ceiling = max(r.ceiling, index)
 	if at, isGiven := slices.BinarySearch(r.given, index); !isGiven {
 		r.given = slices.Insert(r.given, at, index)
-		r.given = r.given[max(len(r.given)-givenMin-len(r.items), 0):]
+	}
+	if extra := len(r.given) - givenMin - len(r.items); extra > 0 {
+		r.expired, r.given = max(r.expired, r.given[extra-1]), r.given[extra:]
 	}
 }
 
@@ -115,7 +119,7 @@ func (t *Table) Number(now time.Time, req Request, c Client, v *Version) (index 
 	}
 	r := t.refresh(now, &req, c.Seen, v)
 	_, isGiven := slices.BinarySearch(r.given, c.Seen)
-	isBehind := isGiven && c.Seen < r.index
+	isBehind := (isGiven || c.Seen <= r.expired) && c.Seen < r.index
 	switch {
 	case c.Seen < r.oldest, c.Seen == r.index, isBehind: // the record's own indexes show all that the client lacks
 		return r.index, r.body(v)

@@ -349,6 +349,25 @@ func TestClientsWithUnknownIndexesShareOneBody(t *testing.T) {
 	}
 }
 
+func TestAnUnchangedKeyKeepsItsIndexForAClientThatIsFarBehind(t *testing.T) {
+	c := &cluster{t: t, now: birth, tables: []*Table{New(1 << 20)}, skews: make([]time.Duration, 1)}
+	store := map[string]uint64{"a": 1, "b": 1}
+	slow, first := c.read(0, store, 0, 0)
+	fast := slow
+	for _, changes := range []int{3 * givenMin, 1} {
+		for range changes {
+			store["b"]++
+			c.now = c.now.Add(time.Millisecond)
+			fast, _ = c.read(0, store, fast, time.Second)
+		}
+		index, got := c.read(0, store, slow, time.Second)
+		if got[0].ModifyIndex != first[0].ModifyIndex || got[1].ModifyIndex <= slow {
+			t.Errorf("after %d changes: %+v, and first %+v at %d", changes, got, first, slow)
+		}
+		slow = index
+	}
+}
+
 func TestTwoAgentsThatAreAheadOfTheClockGiveDifferentIndexesToDifferentResponses(t *testing.T) {
 	a, b, ahead := New(1<<20), New(1<<20), indexAt(birth)+hour
 	readService(t, a, birth, 0, gossiped, api.AgentService{Port: 1, ModifyIndex: 1})
