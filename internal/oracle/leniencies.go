@@ -12,6 +12,7 @@ const (
 	MayHaveEnded
 	MayBeDeleted
 	ExpiresApart
+	NewEpoch
 	SlowSide
 	UnsureMajority
 	BesideSlowOnes
@@ -50,6 +51,7 @@ var Leniencies = [...]struct {
 	MayHaveEnded:      {1, "a lease or a value with a TTL vanishes, and may have ended"},
 	MayBeDeleted:      {1, "a value vanishes, and a write that ends its key may have arrived"},
 	ExpiresApart:      {3, "a value whose TTL may be over is shown by only some members at the end"},
+	NewEpoch:          {3, "a member publishes its data again, since a peer's answer looks like a rollback of its memory"},
 	SlowSide:          {6, "a slow member on a smaller side is not asked whether it is stale"},
 	UnsureMajority:    {6, "fewer than two members are a majority by their own count"},
 	BesideSlowOnes:    {6, "a majority hears more than one slow member"},

@@ -22,6 +22,7 @@ func (o *Oracle) Put(node int, key, value string) {
 
 // Republished says that a node has begun a new epoch while it runs. Its metadata and services then spread anew, as after a restart.
 func (o *Oracle) Republished(node int) {
+	o.lenient(NewEpoch, true)
 	r := o.nodes[node].run
 	r.changed = o.c.Now()
 	for i := range r.puts {
