@@ -125,7 +125,8 @@ func (n *Node) LookupID(id member.NodeID) (Member, bool) {
 //
 // A member that was dropped stays out until it returns. Nodes that reach each other agree on who is held within 45 s of
 // the last change, even if they have joined after the failure. To that end, a node stops holding a member as soon as it
-// learns that another node has dropped that member.
+// learns that another node has dropped that member. A node that starts during a hold can judge only by the members that
+// are still dead. If too few of them failed within the same minute, it drops them, and so do the others.
 //
 // [Node.Members] always lists what this node itself believes, and sets [view.Member.Held] for those
 // that only Discovery keeps.

@@ -36,9 +36,7 @@
 // new copies of all keys. That happens to a [Keeper] that you make directly from a node. Follow uses the node's
 // LiveMembers instead, which holds the members on the other side for the first ten minutes of a partition. Held
 // members count as suspects and have stand-ins, so their keys do not move. A member is not held if the node had
-// dropped it before noticing the partition, which happens mostly on the smaller side. A node that starts during a
-// hold can judge only by the members that are still dead. If too few of them failed within the same minute, it takes
-// them for single failures, and all nodes drop them.
+// dropped it before noticing the partition, which happens mostly on the smaller side.
 //
 // Membership is eventually consistent, and so are rings. A ring tells you where to look for a key, but not who
 // may write it. Two nodes have different rings while the news of a change spreads, and for as long as a partition
