@@ -21,6 +21,7 @@
 // Tokens depend only on a member's ID and weight, which has these consequences:
 //
 //   - Nodes that know the same members have the same ring.
+//   - A node keeps its keys across a restart only if it keeps its ID, which takes a DataDir or an Identity in its Config.
 //   - When a member joins, leaves or changes, keys move to or from that member, and never between two other
 //     members.
 //   - A suspect member keeps its keys. The preference list then also names a stand-in, which is the member
