@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/raft v1.7.3
-	github.com/hearsay-gossip/hearsay v0.0.0-20270104035823-5bda5fb06df8
+	github.com/hearsay-gossip/hearsay v0.0.0-20270104181646-f816ead98831
 )
 
 require (
