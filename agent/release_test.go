@@ -81,6 +81,11 @@ var written = map[string]struct {
 		checkKeys(t, a, "3989fd3c", "9b21caa5")
 		checkStoredQuery(t, clientOf(t, a))
 	}},
+	"f816ead": {"c7e32c02", func(t *testing.T, a *Agent) {
+		checkServices(t, a)
+		checkKeys(t, a, "a961f441", "abbdc6ae")
+		checkStoredQuery(t, clientOf(t, a))
+	}},
 }
 
 func TestOnlyItsOwnerGetsTheDataOfARelease(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -70,7 +71,7 @@ func (u user) embedsANode(commands []string) {
 func (u user) installsTheAgent(commands []string) {
 	u.types(commands)
 	hearsay := filepath.Join(u.dir, "hearsay")
-	if out := u.run(hearsay, "version"); !strings.HasPrefix(out, "hearsay v0.") {
+	if out := u.run(hearsay, "version"); !regexp.MustCompile(`^hearsay v\d+\.\d+\.\d+`).MatchString(out) {
 		u.t.Errorf("hearsay version: %q", out)
 	}
 	if out := u.run(hearsay, "demo", "--story"); !strings.Contains(out, "The whole story took") {
