@@ -11,7 +11,7 @@ const (
 	// secondBits is the same as for the indexes of local reads.
 	secondBits = 20
 	// entryBytes and recordBytes are roughly the memory that an item and a request take.
-	entryBytes  = 64
+	entryBytes  = 72
 	recordBytes = 768
 	// givenMin is how many indexes a record remembers, in addition to one for each item.
 	givenMin = 32
@@ -42,12 +42,13 @@ func (r *Request) size() int { return recordBytes + len(r.Path) + len(r.Query) +
 type Client struct {
 	// Seen is the index that the client has received, perhaps from another agent or from an earlier run of this one.
 	Seen uint64
-	// Waited is how long the query has been blocked. An index that must overtake Seen grows by no more than this time.
+	// Waited is how long the query has been blocked. An index that must overtake Seen grows by no more than this time,
+	// and by a microsecond for each item.
 	Waited time.Duration
 }
 
-// entry is the index that an item has got for some content.
-type entry struct{ content, index uint64 }
+// entry is the index that an item has got for some content, and the ModifyIndex with which that content last arrived.
+type entry struct{ content, index, upstream uint64 }
 
 // record is the last response to a request.
 type record struct {
@@ -125,15 +126,19 @@ func (t *Table) Number(now time.Time, req Request, c Client, v *Version) (index 
 		return r.index, r.body(v)
 	case c.Seen < r.index: // the client may lack any item
 		index = r.index
+		if index-c.Seen < v.writes() {
+			index += v.writes()
+		}
 	case isGiven, v.markedFrom(c.Seen) == c.Seen: // the client has this response
 		index = c.Seen
 	case c.Waited == 0: // the client may have a change that has yet to arrive here
 		return r.index, r.body(v)
 	default: // the index must not get further ahead of the clock, so a short wait may not reach the mark
-		index = min(v.markedFrom(c.Seen), c.Seen+max(span(c.Waited), 1))
+		least := c.Seen + v.writes()
+		index = min(v.markedFrom(least), least+max(span(c.Waited), 1)-1)
 	}
 	r.give(index)
-	return index, v.allAt(index)
+	return index, v.allUpTo(index)
 }
 
 // refresh returns the record of a request, with a version as its last response. Later changes get an index above seen.
@@ -167,7 +172,7 @@ func (t *Table) refresh(now time.Time, req *Request, seen uint64, v *Version) *r
 // body returns the body of the last response with the record's own indexes.
 func (r *record) body(v *Version) []byte {
 	if v.numbering != r.numbering {
-		v.numbered, v.numbering = v.with(func(id uint64) uint64 { return r.items[id].index }), r.numbering
+		v.numbered, v.numbering = v.with(func(it *item) uint64 { return r.items[it.id].index }), r.numbering
 	}
 	return v.numbered
 }
@@ -213,42 +218,57 @@ func (t *Table) next(now time.Time, floor uint64) uint64 {
 	return floor + 1 + microsOf(now)%stepMax
 }
 
-// update makes a version with another body the last response to a request. Changed items get the index fresh or a larger one.
+// update makes a version with another body the last response to a request. Changed items get indexes in the order of
+// their writes: the index that another request has given them if it fits that order, and otherwise fresh or a larger one.
 func (t *Table) update(req *Request, r *record, v *Version, fresh uint64) {
-	for i := range v.items { // another request may have taken an item further ahead of the clock
-		fresh = max(fresh, t.latest[remoteItem{req.Datacenter, v.items[i].id}].index+1)
-	}
 	items := make(map[uint64]entry, len(v.items))
-	r.oldest = fresh
+	var changed []*item
 	for i := range v.items {
 		it := &v.items[i]
-		key := remoteItem{req.Datacenter, it.id}
-		e := entry{it.content, cmp.Or(r.keptIndex(it, t.latest[key]), fresh)}
-		items[it.id], t.latest[key] = e, e
-		r.oldest = min(r.oldest, e.index)
+		latest := t.latest[remoteItem{req.Datacenter, it.id}]
+		fresh = max(fresh, latest.index+1) // another request may have taken an item further ahead of the clock
+		if r.isUnchanged(it, latest) {
+			items[it.id] = entry{it.content, r.items[it.id].index, it.modified.value}
+		} else {
+			changed = append(changed, it)
+		}
+	}
+	top := r.ceiling // the largest index so far
+	for write := range byWrite(changed) {
+		below := top
+		for _, it := range write {
+			e := t.latest[remoteItem{req.Datacenter, it.id}]
+			if e.content != it.content || e.index <= below {
+				e.index = max(fresh, below+1)
+			}
+			items[it.id], top = entry{it.content, e.index, it.modified.value}, max(top, e.index)
+		}
 	}
 	switch {
 	case hasPairs(v) && req.OneKey:
 		r.index = items[v.items[0].id].index
-	case hasPairs(v) && maps.Equal(items, r.items): // another gateway has sent the same pairs
+	case hasPairs(v) && len(changed) == 0 && len(items) == len(r.items): // another gateway has sent the same pairs
 	default:
-		r.index = fresh
+		r.index = max(fresh, top)
+	}
+	r.oldest = fresh
+	for id, e := range items {
+		t.latest[remoteItem{req.Datacenter, id}], r.oldest = e, min(r.oldest, e.index)
 	}
 	t.bytes += (len(items) - len(r.items)) * entryBytes
 	r.status, r.sum, r.upstream, r.items, r.numbering = v.status, v.sum, v.upstream, items, t.calls
 }
 
-// keptIndex returns the index that an item can keep, or 0 if it needs a new one.
-func (r *record) keptIndex(it *item, latest entry) uint64 {
-	switch {
-	case latest.index != 0 && latest.content != it.content:
-		return 0
-	case latest.index > r.ceiling: // another request has seen the change first
-		return latest.index
-	case r.items[it.id].content == it.content:
-		return r.items[it.id].index
+// isUnchanged reports whether an item keeps the index that it has in the last response.
+func (r *record) isUnchanged(it *item, latest entry) bool {
+	switch own := r.items[it.id]; {
+	case own.content != it.content:
+		return false
+	case own.upstream == it.modified.value:
+		return true
 	}
-	return 0
+	// Either another gateway has sent the item, or it has changed and changed back. Another request may have seen that.
+	return latest.index == 0 || (latest.content == it.content && latest.index <= r.ceiling)
 }
 
 // makeRoom drops the records that were used longest ago, until a quarter of the room is free. The last one always stays.

@@ -147,10 +147,10 @@ func TestOnlyTheChangedItemsOfAServiceGetANewIndex(t *testing.T) {
 		}
 		return index, entries
 	}
-	first, _ := read("passing")
+	first, _ := read("passing") // the nodes and checks were written before the services
 	second, got := read("critical")
 	for i, e := range got {
-		if want := []uint64{first, second}[i]; e.Node.ModifyIndex != first || e.Service.ModifyIndex != first || e.Checks[0].ModifyIndex != want {
+		if want := []uint64{first - 1, second}[i]; e.Node.ModifyIndex != first-1 || e.Service.ModifyIndex != first || e.Checks[0].ModifyIndex != want {
 			t.Errorf("entry %d: %+v after the indexes %d and %d", i, e, first, second)
 		}
 		if e.Node.CreateIndex != 5 || e.Service.CreateIndex != 2*gossiped || e.Node.Meta["ModifyIndex"] != "5" || e.Checks[0].Output != `"ModifyIndex":5}\` {

@@ -2,9 +2,12 @@ package renumber
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"hash/maphash"
+	"iter"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -30,8 +33,9 @@ type Version struct {
 	isKnown   bool   // the table has seen it
 	numbered  []byte // body with the indexes of a record
 	numbering uint64 // the [record].numbering that they are from
-	uniform   []byte // body with one index for all items
-	uniformAt uint64 // that index
+	renewed   []byte // body with new indexes for all items
+	renewedAt uint64 // the largest of them
+	ranks     uint64 // see writes; 0 until it is needed
 	mark      uint64 // see markedFrom; 0 until it is needed
 }
 
@@ -41,6 +45,7 @@ type item struct {
 	content           uint64 // a hash of all that a client should learn a change of
 	isPair            bool
 	created, modified number
+	rank              uint64 // of modified, from 1 for the oldest; see [Version.writes]
 }
 
 func (i *item) isInEtcd() bool { return i.isPair && IsFromEtcd(i.modified.value) }
@@ -179,7 +184,7 @@ func tokenEnd(body []byte, at int) int {
 }
 
 // with returns the body with other indexes for its items. All releases write CreateIndex before ModifyIndex.
-func (v *Version) with(indexOf func(id uint64) uint64) []byte {
+func (v *Version) with(indexOf func(*item) uint64) []byte {
 	if len(v.items) == 0 {
 		return v.body
 	}
@@ -195,7 +200,7 @@ func (v *Version) with(indexOf func(id uint64) uint64) []byte {
 		if it.isInEtcd() {
 			continue
 		}
-		index := indexOf(it.id)
+		index := indexOf(it)
 		if it.isPair { // the two are always equal in a gossiped key
 			replace(it.created, index)
 		}
@@ -204,13 +209,47 @@ func (v *Version) with(indexOf func(id uint64) uint64) []byte {
 	return append(out, v.body[copied:]...)
 }
 
-// allAt returns the body with one index for all items. It keeps the last result, since clients from other agents
-// arrive together after a change, and mostly get the same index.
-func (v *Version) allAt(index uint64) []byte {
-	if v.uniformAt != index {
-		v.uniform, v.uniformAt = v.with(func(uint64) uint64 { return index }), index
+// byWrite sorts items by the ModifyIndex with which they have arrived, and yields those that have the same one together.
+func byWrite(items []*item) iter.Seq[[]*item] {
+	slices.SortFunc(items, func(a, b *item) int { return cmp.Compare(a.modified.value, b.modified.value) })
+	return func(yield func([]*item) bool) {
+		for start, end := 0, 0; start < len(items); start = end {
+			for end < len(items) && items[end].modified.value == items[start].modified.value {
+				end++
+			}
+			if !yield(items[start:end]) {
+				return
+			}
+		}
 	}
-	return v.uniform
+}
+
+// writes returns how many different indexes the items need, and at least 1. The first call sets their ranks.
+func (v *Version) writes() uint64 {
+	if v.ranks != 0 {
+		return v.ranks
+	}
+	all := make([]*item, len(v.items))
+	for i := range v.items {
+		all[i] = &v.items[i]
+	}
+	for write := range byWrite(all) {
+		v.ranks++
+		for _, it := range write {
+			it.rank = v.ranks
+		}
+	}
+	return max(v.ranks, 1)
+}
+
+// allUpTo returns the body with consecutive indexes for all items, which end at a given index. It keeps the last result,
+// since clients from other agents arrive together after a change, and mostly get the same index.
+func (v *Version) allUpTo(index uint64) []byte {
+	if v.renewedAt != index {
+		below := index - v.writes()
+		v.renewed, v.renewedAt = v.with(func(it *item) uint64 { return below + it.rank }), index
+	}
+	return v.renewed
 }
 
 // markedFrom returns the first index from a given one on whose fraction of a second is a hash of the response.
@@ -221,7 +260,7 @@ func (v *Version) markedFrom(index uint64) uint64 {
 		if v.hasOnlyNames {
 			head = binary.BigEndian.AppendUint64(head, v.upstream)
 		}
-		sum := sha256.Sum256(append(head, v.with(func(uint64) uint64 { return 0 })...))
+		sum := sha256.Sum256(append(head, v.with(func(*item) uint64 { return 0 })...))
 		v.mark = binary.BigEndian.Uint64(sum[:])
 	}
 	return index + (v.mark-index)%(1<<secondBits)
