@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
@@ -56,4 +57,36 @@ func TestAChangedRemoteItemExceedsAllEarlierIndexes(t *testing.T) {
 	stop(t, eu.Agent)
 	eu = w.agent("eu", "successor", nil) // it knows as little as after a restart
 	change(4)
+}
+
+func TestGatewayIndexesAreTheSameAtAllAgents(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	passOn := func(c *Config) { c.GatewayIndexes = true }
+	w := newWorld(t, "us", "eu")
+	us := w.gateway(func(c *Config) { c.GatewayAllow = []string{"keys"} })
+	gateway, app, plain := w.gateway(passOn), w.agent("eu", "app", passOn), w.agent("eu", "plain", nil)
+	us.reads("/v1/query", "200 ")
+	us.write("PUT", "/v1/kv/a", "", "200 ")
+	us.write("PUT", "/v1/kv/b", "", "200 ")
+	us.write("PUT", "/v1/agent/service/register", `{"Name": "web"}`, "200 ")
+	for _, path := range []string{"/v1/kv/?recurse&dc=us", "/v1/health/service/web?dc=us"} {
+		read := func(s *site) string {
+			s.reads(path, "ModifyIndex")
+			got, h := s.request("GET", path, "")
+			return h.Get("X-Consul-Index") + " " + got
+		}
+		want := read(us)
+		for s, isPassedOn := range map[*site]bool{gateway: true, app: true, plain: false} {
+			if got := read(s); (got == want) != isPassedOn {
+				t.Errorf("%s at %s:\n%s\nat the remote gateway:\n%s", path, s.cfg.Name, got, want)
+			}
+		}
+	}
+}
+
+func TestGatewayIndexesNeedADatacenter(t *testing.T) {
+	if err := (Config{Security: Dev, GatewayIndexes: true}).Validate(); !strings.Contains(fmt.Sprint(err), "gateway-indexes needs datacenter") {
+		t.Errorf("the error is %v", err)
+	}
 }
