@@ -165,3 +165,46 @@ func TestOnlyPassingLeavesOutInstancesWithAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestDNSPrefersTheZoneWithAndWithoutADatacenter(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	const warning = "dns-prefer-zone has no effect"
+	for _, dc := range []string{"", "eu"} {
+		w, sites := newWorld(t), make(map[string]*site)
+		for i, zone := range []string{"a", "b", ""} {
+			s := w.agent(dc, fmt.Sprint("n", i), func(c *Config) { c.Zone, c.DNSPreferZone = zone, zone != "b" })
+			s.write("PUT", "/v1/agent/service/register", fmt.Sprintf(`{"Name": "web", "Address": "10.0.0.%d"}`, i), "200 ")
+			if sites[zone] = s; strings.Contains(s.logged(), warning) != (zone == "") {
+				t.Errorf("zone %q: the log is\n%s", zone, s.logged())
+			}
+		}
+		answers := func(s *site, name, want string) {
+			t.Helper()
+			s.until("["+want+"]", func() string {
+				m, err := miekg.Exchange(new(miekg.Msg).SetQuestion(name+".consul.", miekg.TypeA), s.DNSAddr().String())
+				if err != nil {
+					return err.Error()
+				}
+				var hosts []byte
+				for _, rr := range m.Answer {
+					hosts = append(hosts, rr.(*miekg.A).A.To4()[3])
+				}
+				slices.Sort(hosts)
+				return fmt.Sprint(hosts)
+			})
+		}
+		answers(sites["b"], "web.service", "0 1 2")
+		answers(sites[""], "web.service", "0 1 2")
+		answers(sites["a"], "web.query", "0 1 2")
+		answers(sites["a"], "web.service", "0")
+		if dc != "" {
+			answers(sites["a"], "web.service.eu", "0 1 2")
+		}
+		if err := sites[""].node.Meta().Set(t.Context(), "zone", []byte("a")); err != nil {
+			t.Fatal(err)
+		}
+		answers(sites[""], "web.service", "0 2")
+		answers(sites["a"], "web.service", "0 2")
+	}
+}

@@ -34,6 +34,7 @@ type asked struct {
 	question                      miekg.Question
 	most                          int    // bytes of the answer
 	rights                        string // their ID
+	zone                          string // the preferred one
 	extended, recursion, checking bool
 }
 
@@ -53,7 +54,7 @@ func (s *Server) askedOf(q *query) (asked, bool) {
 	if opt != nil && (opt.Version() != 0 || subnetOf(q.Msg) != nil) {
 		return asked{}, false
 	}
-	return asked{q.Question[0], s.cfg.sizeOf(q), q.viewer.id(), opt != nil, q.RecursionDesired, q.CheckingDisabled}, true
+	return asked{q.Question[0], s.cfg.sizeOf(q), q.viewer.id(), q.zone, opt != nil, q.RecursionDesired, q.CheckingDisabled}, true
 }
 
 // answer returns the answer to a query as it is sent, and counts it.

@@ -1,0 +1,71 @@
+package dns
+
+import (
+	"fmt"
+	"testing"
+
+	miekg "github.com/miekg/dns"
+
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
+)
+
+func TestThePreferredZoneAppliesAfterTagsHealthAndRecordType(t *testing.T) {
+	zone := "a"
+	s, c := serverOf(t, func(cfg *Config) { cfg.PreferredZone = func() string { return zone } })
+	for i, n := range []struct {
+		node   catalog.Node
+		tag    string
+		status catalog.Status
+	}{
+		{catalog.Node{Address: "10.0.0.0", Datacenter: "A"}, "both", catalog.Passing},
+		{catalog.Node{Address: "10.0.0.1", Meta: map[string]string{"zone": "a"}}, "slow", catalog.Warning},
+		{catalog.Node{Address: "10.0.0.2", Datacenter: "a"}, "far", catalog.Critical},
+		{catalog.Node{Address: "10.0.0.3", Datacenter: "b"}, "far", catalog.Passing},
+		{catalog.Node{Address: "10.0.0.4", Datacenter: "b"}, "both", catalog.Passing},
+		{catalog.Node{Address: "2001:db8::5", Datacenter: "c"}, "slow", catalog.Passing},
+	} {
+		n.node.Name = fmt.Sprint("x", i)
+		err := c.RegisterNode(t.Context(), catalog.External{
+			Node: n.node, Service: &catalog.Service{Name: "web", Port: 80 + i, Tags: []string{n.tag}},
+			Checks: []catalog.Check{{ID: "up", Status: n.status}},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := func(name string, kind uint16, want string) {
+		t.Helper()
+		for range 20 { // later answers come from the cache
+			text, err := s.answer(s.newQuery(new(miekg.Msg).SetQuestion(name+".consul.", kind), false, client))
+			var m miekg.Msg
+			if err != nil || m.Unpack(text) != nil || told(&m) != "NOERROR "+want {
+				t.Fatalf("%s in zone %q: %s, %v; want %s", name, zone, told(&m), err, want)
+			}
+		}
+	}
+	const all = "A 10.0.0.0, A 10.0.0.1, A 10.0.0.3, A 10.0.0.4"
+	want("web.service", miekg.TypeA, "A 10.0.0.0, A 10.0.0.1")
+	want("_web._both.service", miekg.TypeSRV, "SRV 1 1 80 x0.node.A.consul. |  | A 10.0.0.0")
+	want("far.web.service", miekg.TypeA, "A 10.0.0.3")
+	want("web.service", miekg.TypeAAAA, "AAAA 2001:db8::5")
+	want("web.service.b", miekg.TypeA, "A 10.0.0.3, A 10.0.0.4")
+	want("web.query", miekg.TypeA, all)
+	zone = "b"
+	want("web.service", miekg.TypeA, "A 10.0.0.3, A 10.0.0.4")
+	for _, zone = range []string{"c", "unknown", ""} {
+		want("web.service", miekg.TypeA, all)
+	}
+
+	// A datacenter is no zone if the agent has a datacenter.
+	zone, s.kept, s.cfg.Federation = "a", nil, new(federation.Federation)
+	want("web.service", miekg.TypeA, "A 10.0.0.1")
+}
+
+func TestLastResortsAreNotPreferred(t *testing.T) {
+	s, _ := serverOf(t, nil)
+	node := &catalog.Node{Meta: map[string]string{"zone": "a"}}
+	if near := s.records.usableIn("a", []catalog.Instance{{Node: node, Held: true}, {Node: node}}); len(near) != 1 || near[0].Held {
+		t.Errorf("the zone has %+v", near)
+	}
+}
