@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/setting"
 )
@@ -65,6 +66,7 @@ func TestHelm(t *testing.T) {
 	t.Run("ports and probes follow TLS and settings", s.testPorts)
 	t.Run("pods are scheduled, updated and stopped as the values say", s.testScheduling)
 	t.Run("placement, storage and additions reach the pod", s.testAdditions)
+	t.Run("DNS and its Service prefer the zone", s.testPreferZone)
 	t.Run("tokens are turned on and off", s.testACL)
 	t.Run("the documented upgrade from the last release keeps ACLs and TLS", s.testDocumentedUpgrade)
 	t.Run("an upgrade turns no protection off unless it is told to", s.testProtections)
@@ -268,6 +270,33 @@ func TestPodsStopAtOnceIfTheyMustNotOrCannotWait(t *testing.T) {
 		must(t, err)
 		if strings.Contains(text, "sleep: {seconds: 5}") != waits || strings.Contains(text, "preStop") != waits {
 			t.Errorf("%s: want a delay: %v\n%s", flag, waits, text)
+		}
+	}
+}
+
+func (s *apiServer) testPreferZone(t *testing.T) {
+	for _, c := range []struct{ release, kind, service string }{{"near", "DaemonSet", "near-dns"}, {"close", "StatefulSet", "close"}} {
+		for values, isOn := range map[string]bool{
+			"dnsPreferZone: true": true, "settings: {dns-prefer-zone: true}": true, "dnsPreferZone: false": false,
+			"{dnsPreferZone: true, settings: {dns-prefer-zone: false}}": false,
+		} {
+			r := s.apply(t, c.release, values, "--set=kind="+c.kind)
+			var service corev1.Service
+			must(t, s.get(t, "/api/v1/namespaces/default/services/"+c.service, &service))
+			if (r.env["HEARSAY_DNS_PREFER_ZONE"] == "true") != isOn || (service.Spec.TrafficDistribution != nil) != isOn {
+				t.Errorf("%s with %s: the agent has %v, and the Service %v", c.kind, values, r.env, &service.Spec)
+			}
+		}
+	}
+}
+
+func TestServicesPreferTheZoneInTheWordsOfTheirKubernetes(t *testing.T) {
+	for version, want := range map[string]string{"1.30.0": "", "v1.31.2-eks-1": "PreferClose", "1.35.0": "PreferSameZone"} {
+		text, err := helm(t, "template", "hearsay", "hearsay", "--set=dnsPreferZone=true", "--kube-version="+version)
+		must(t, err)
+		const field = "trafficDistribution: "
+		if got := strings.TrimPrefix(regexp.MustCompile(field+".*").FindString(text), field); got != want {
+			t.Errorf("%s: %q, want %q", version, got, want)
 		}
 	}
 }

@@ -59,7 +59,7 @@ func TestSchemaAcceptsLooselyTypedValues(t *testing.T) {
 }
 
 func TestTheStringFalseTurnsASwitchOff(t *testing.T) {
-	for name, others := range map[string]string{"hostNetwork": "", "aclDefaultToken": "acl=enforce", "tls.plaintext": "tls.secret=own"} {
+	for name, others := range map[string]string{"hostNetwork": "", "dnsPreferZone": "", "aclDefaultToken": "acl=enforce", "tls.plaintext": "tls.secret=own"} {
 		render := func(flag string) string {
 			text, err := helm(t, "template", "hearsay", "hearsay", "--set="+others, "--set-string=tls.clientCA=false", flag)
 			must(t, err)

@@ -40,6 +40,11 @@ acl: "off"
 # DNS and requests without a token get the rights of default-token in the secret, not those of the anonymous token.
 aclDefaultToken: false
 
+# DNS answers with the instances in the agent's zone, if any are usable. A zone with few instances then takes all of its
+# own traffic. From Kubernetes 1.31 on, the Services also prefer agents in the caller's zone. If CoreDNS forwards the
+# queries, its pod is the caller, so it must run in each zone, and its own Service must prefer the zone too.
+dnsPreferZone: false
+
 # An existing etcd cluster, from which the agents serve sessions, locks and transactions.
 etcd:
   # The client URLs of its members, such as [https://etcd-0.etcd:2379, https://etcd-1.etcd:2379].

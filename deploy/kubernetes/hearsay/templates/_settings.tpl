@@ -88,6 +88,7 @@ headless, because a cluster IP leads each connection to one random pod, so pods 
   {{- $_ := set $all "acl" $acl }}
   {{- if include "hearsay.isOn" .Values.aclDefaultToken }}{{ $_ := set $all "acl-default-token-file" "/etc/hearsay/default-token" }}{{ end }}
 {{- end }}
+{{- if include "hearsay.isOn" .Values.dnsPreferZone }}{{ $_ := set $all "dns-prefer-zone" "true" }}{{ end }}
 {{- $etcd := include "hearsay.etcdSettings" . | fromJson }}
 {{- $all = merge $all $etcd }}
 {{- range $key, $value := $given }}{{ $_ := set $all $key $value }}{{ end }}
@@ -111,4 +112,15 @@ headless, because a cluster IP leads each connection to one random pod, so pods 
   {{- end }}
 {{- end }}
 {{- toJson $ports }}
+{{- end }}
+
+{{- /*
+The trafficDistribution of a Service that reaches the agents of other nodes, or nothing. An agent prefers its own zone, which
+must therefore be the caller's. Kubernetes 1.35 has renamed the value.
+*/}}
+{{- define "hearsay.distribution" -}}
+{{- $version := .Capabilities.KubeVersion.Version }}
+{{- if include "hearsay.isOn" (get (include "hearsay.settings" . | fromJson) "dns-prefer-zone") }}
+  {{- if semverCompare ">=1.35.0-0" $version }}PreferSameZone{{ else if semverCompare ">=1.31.0-0" $version }}PreferClose{{ end }}
+{{- end }}
 {{- end }}

@@ -17,7 +17,7 @@ nor the schema, so the known names are repeated here. A test checks that none is
   "etcd" (list "urls" "prefixes" "root" "caSecret" "caKey" "clientSecret" "user" "passwordSecret" "passwordKey")
 }}
 {{- $known := list
-  "global" "kind" "nameOverride" "fullnameOverride" "replicas" "imagePullSecrets" "secret" "acl" "aclDefaultToken"
+  "global" "kind" "nameOverride" "fullnameOverride" "replicas" "imagePullSecrets" "secret" "acl" "aclDefaultToken" "dnsPreferZone"
   "allowWeakerSecurity" "settings" "storage" "storageClass" "hostPath" "hostNetwork" "stopDelaySeconds" "updateStrategy"
   "priorityClassName" "resources" "tolerations" "nodeSelector" "affinity" "topologySpreadConstraints" "podAnnotations"
   "podLabels" "serviceAccountName" "extraVolumes" "extraVolumeMounts" "extraEnv" "initContainers"

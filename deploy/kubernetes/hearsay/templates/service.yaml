@@ -28,6 +28,9 @@ spec:
   {{- else }}
   # Registrations and indexes belong to one agent.
   sessionAffinity: ClientIP
+  {{- with include "hearsay.distribution" . }}
+  trafficDistribution: {{ . }}
+  {{- end }}
   {{- end }}
   selector: {{- include "hearsay.selector" . | nindent 4 }}
   ports:
@@ -51,6 +54,9 @@ metadata:
   name: {{ $name }}-dns
   labels: {{- include "hearsay.labels" . | nindent 4 }}
 spec:
+  {{- with include "hearsay.distribution" . }}
+  trafficDistribution: {{ . }}
+  {{- end }}
   selector: {{- include "hearsay.selector" . | nindent 4 }}
   ports:
     - {name: dns, port: 53, targetPort: dns, protocol: UDP}
