@@ -60,6 +60,36 @@ func TestLockDelaySurvivesTheRevocationOfRenewedLeases(t *testing.T) {
 	a.await("PUT kv/l/short?acquire="+rival, "", yes)
 }
 
+// The rest of a lock delay counts from the last renewal of the session, and not from its creation.
+func TestLockDelaySurvivesTheRevocationOfASessionOlderThanItsLeases(t *testing.T) {
+	c := cluster(t, Options{})
+	a := start(t, config("a", c.URLs()))
+	rival := a.session(`{"TTL":"24h"}`)
+	byClient, byAgent := a.session(`{"TTL":"15s","LockDelay":"5s"}`), a.session(`{"LockDelay":"5s"}`)
+	a.want("PUT kv/l/client?acquire="+byClient, "", yes)
+	a.want("PUT kv/l/agent?acquire="+byAgent, "", yes)
+
+	// This lease is as long as the delay leases of both sessions, and nobody renews it.
+	timer := c.Call("lease/grant", Object{"TTL": 35})["ID"]
+	if err := launch.Await(t.Context(), 2*time.Minute, time.Second, func() error {
+		a.want("PUT session/renew/"+byClient, "", "^200")
+		if grantedTTL(c, timer) > 0 {
+			return errors.New("the sessions are still too young")
+		}
+		return nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+	a.want("GET kv/l/agent", "", byAgent)
+
+	revokeUpTo(c, 3600)
+	for _, key := range []string{"client", "agent"} {
+		if _, err := a.try("PUT kv/l/"+key+"?acquire="+rival, "", no); err != nil {
+			t.Errorf("the session that its %s renewed has no lock delay: %v", key, err)
+		}
+	}
+}
+
 func TestSingleAcquireSucceedsAfterTheDelayOfADeadHolder(t *testing.T) {
 	c := cluster(t, Options{})
 	a := start(t, config("a", c.URLs()))
