@@ -207,8 +207,11 @@ func (h *hearsayEvents) send(w http.ResponseWriter, r *http.Request) error {
 	wait, errWait := durationOf(q, "wait", 0, receiptMax)
 	ordered, errOrdered := flagOf(q, "ordered")
 	to, errTo := filterOf(q)
-	names, errNames := namesOfMembers(h.node, to.Names)
-	if err := cmp.Or(errWait, errOrdered, errTo, errNames); err != nil {
+	if err := cmp.Or(errWait, errOrdered, errTo); err != nil {
+		return err
+	}
+	names, err := h.targetNames(w, r, to.Names)
+	if err != nil {
 		return err
 	}
 	to.Names = names

@@ -37,7 +37,7 @@ func (h *hearsayQueries) ask(w http.ResponseWriter, r *http.Request, req api.Que
 	// The query ends when its client disconnects.
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	names, err := namesOfMembers(h.node, req.Filter.Names)
+	names, err := h.targetNames(w, r, req.Filter.Names)
 	if err != nil {
 		return err
 	}
