@@ -77,3 +77,52 @@ func TestABackupHasExternalNodes(t *testing.T) {
 		t.Errorf("restored from %s: %+v", saved, found)
 	}
 }
+
+func TestARestoreWithAPrefixTouchesNothingElse(t *testing.T) {
+	node, url := writer(t)
+	nodes, err := catalog.Start(catalog.Config{Node: node, Logger: discard})
+	check(t, err)
+	defer nodes.Close()
+	facts := node.Facts("")
+	write := func(value, external string, keys ...string) {
+		for _, key := range keys {
+			_, err := facts.Put(t.Context(), key, value)
+			check(t, err)
+		}
+		for _, key := range []string{"h/count", "i/count"} {
+			_, err := facts.Counter(key).Add(t.Context(), 1)
+			check(t, err)
+		}
+		check(t, nodes.RegisterNode(t.Context(), catalog.External{Node: catalog.Node{Name: external, Address: "192.0.2.1"}}))
+	}
+	write("old", "db", "g", "h", "h/a", "i")
+	_, saved := fetchFacts(t, url+"/backup")
+	write("new", "cache", "g", "h", "h/a", "h/b", "i", "j")
+	check(t, nodes.DeregisterNode(t.Context(), "db", "", ""))
+	last, _ := facts.Get("i")
+
+	for _, query := range []string{"prefix=", "prefix", "prefix=h/count%00", "prefix=g&prefix=h"} {
+		if status, text := importInto(t, url+"/restore?"+query, strings.NewReader(saved)); status != http.StatusBadRequest {
+			t.Errorf("%s: %d %s", query, status, text)
+		}
+	}
+	// The keys of external nodes begin with h, too.
+	if _, text := importInto(t, url+"/restore?prefix=h", strings.NewReader(saved)); !strings.Contains(text, `"created":0,"changed":3,"deleted":1,"unchanged":0`) {
+		t.Errorf("the report is %s", text)
+	}
+	var got []string
+	for f := range facts.All() {
+		if name, isNode := strings.CutPrefix(f.Key, catalog.ExternalPrefix); isNode {
+			got = append(got, name)
+		} else {
+			got = append(got, f.Key+"="+f.Value)
+		}
+	}
+	got = append(got, fmt.Sprint(facts.Counter("h/count").Value(), facts.Counter("i/count").Value()))
+	if want := "g=new h=old h/a=old /cache/node i=new j=new 1 2"; strings.Join(got, " ") != want {
+		t.Errorf("got %q, want %s", got, want)
+	}
+	if now, _ := facts.Get("i"); now.Dot != last.Dot {
+		t.Error("a key outside the prefix was written again")
+	}
+}

@@ -249,6 +249,8 @@ func (c *kvRestoreCmd) printUndo(t *terminal, u undo, r *api.RestoreReport) {
 		flags = append(flags, "--cluster", u.cluster)
 	}
 	switch {
+	case c.Prefix != nil:
+		flags = append(flags, "--prefix", *c.Prefix)
 	case c.KeysOnly:
 		flags = append(flags, "--keys-only")
 	case slices.ContainsFunc(r.Records, revokes):
