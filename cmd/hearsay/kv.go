@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 )
 
 type kvCmd struct {
@@ -128,9 +129,13 @@ func (c *kvDeleteCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
+	if err := c.keep(t); err != nil {
+		return err
+	}
 	if err := straySlash(t, &c.connection, c.Key, !c.Recurse); err != nil {
 		return err
 	}
+	folder := c.mistakenFolder(t)
 	deleted, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (int, error) {
 		if c.Recurse {
 			return cl.DeleteBelowOn(ctx, c.Key, terms)
@@ -146,7 +151,44 @@ func (c *kvDeleteCmd) Run(t *terminal) error {
 	if left := mergedNames(t, &c.connection, c.Key, !c.Recurse); left != "" {
 		return fmt.Errorf("cannot delete %s: that takes a Go program or a restore", left)
 	}
+	if folder != "" {
+		t.warnf("deleted nothing, because there is no key %q; to delete the keys below it, run %s", c.Key, c.recursively(folder))
+	}
 	return nil
+}
+
+// folderWait bounds the reads of mistakenFolder, so that an agent which is still loading does not hold up a deletion.
+const folderWait = 2 * time.Second
+
+// mistakenFolder returns KEY with a final slash if the command deletes a single key that does not exist, although there
+// are keys below it. Otherwise, and if the agent does not tell, it returns "".
+func (c *kvDeleteCmd) mistakenFolder(t *terminal) string {
+	if c.Recurse || c.Key == "" {
+		return ""
+	}
+	folder := strings.TrimSuffix(c.Key, "/") + "/"
+	brief := c.connection
+	brief.Timeout = min(c.Timeout, folderWait)
+	isMistaken, _ := ask(quietly(t), &brief, func(ctx context.Context, cl *client.Client) (bool, error) {
+		if below, err := cl.Keys(ctx, folder); len(below) == 0 {
+			return false, err
+		}
+		_, err := cl.Pair(ctx, c.Key)
+		return client.ReasonOf(err) == api.ReasonUnknownKey, nil
+	})
+	if !isMistaken {
+		return ""
+	}
+	return folder
+}
+
+// recursively returns the command that deletes the keys in a folder.
+func (c *kvDeleteCmd) recursively(folder string) string {
+	words := []string{"kv", "delete", "--recurse", cmdline.Here}
+	if strings.HasPrefix(folder, "-") {
+		words = append(words, "--")
+	}
+	return c.fixedTarget().Command(append(words, folder)...)
 }
 
 // straySlash returns an error if keys match only without a leading slash, which Consul's command would drop.

@@ -167,3 +167,30 @@ func TestNoPrintedWatchLosesAFilter(t *testing.T) {
 		}
 	}
 }
+
+func TestThePrintedUndoOfAPrefixLeavesOtherKeysAlone(t *testing.T) {
+	testsize.Slow(t)
+	m := newTokenMove(t)
+	out := m.byVariables(`hearsay kv put -- "-a b/k" old; hearsay kv backup b; hearsay kv put -- "-a b/k" new; hearsay kv restore --prefix "-a b/" b`)
+	m.byVariables("hearsay kv put later yes")
+	succeeds(t, t.TempDir(), lineAfter(t, out, "go back to it: "))
+	if got := m.byVariables(`hearsay kv get -- "-a b/k"; hearsay kv get later`); got != "newyes" {
+		t.Errorf("after the undo, the values are %q", got)
+	}
+}
+
+func TestADeletionThatMissesAFolderPrintsTheCommandForIt(t *testing.T) {
+	testsize.Slow(t)
+	m := newTokenMove(t)
+	m.byVariables("for key in config/a configure -x/a app app/a empty/ empty/a; do hearsay kv put -- $key 1; done")
+	if out := m.byVariables("for key in conf none/ app empty/; do hearsay kv delete $key; done"); out != "" {
+		t.Errorf("deletions that have missed no folder print %s", out)
+	}
+	lineAfter(t, m.byVariables("cat token | hearsay kv delete --token-file /dev/stdin config/ >/dev/null"), "deleted nothing")
+	for _, key := range []string{"config", "-x/"} {
+		succeeds(t, t.TempDir(), lineAfter(t, m.byVariables("hearsay kv delete -- "+key), "below it, run "))
+	}
+	if got := m.byVariables("hearsay kv list --keys"); got != "app/a\nconfigure\nempty/a\n" {
+		t.Errorf("these keys are left: %q", got)
+	}
+}
