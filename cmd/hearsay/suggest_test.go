@@ -1,0 +1,41 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestConsulsCommandsGetTheirCounterparts(t *testing.T) {
+	for line, want := range map[string]string{
+		"agent -dev":                        `unknown flag -dev, did you mean "--dev"?; see hearsay agent --help`,
+		"agent --name -x --insecure -dev":   `unknown flag -dev, did you mean "--dev"?`,
+		"agent --data-dir /var/lib":         `unknown flag --data-dir, did you mean "--data"?`,
+		"agent -data-dir=/var/lib -dev":     `unknown flag -data-dir, did you mean "--data"?`,
+		"agent -node=a":                     `did you mean "--name"?`,
+		"agent -retry-join a":               `did you mean "--join"?`,
+		"agent -config-dir d":               `did you mean "--service-dir"?`,
+		"agent -config-file f":              `did you mean "--config"?`,
+		"agent -server":                     "all agents are equal",
+		"agent -encrypt=secret":             "unknown flag -encrypt; see hearsay agent --help\nhearsay: to create",
+		"agent --secrte s":                  `did you mean "--secret"?`,
+		"members -http-addr=127.0.0.1:8500": `unknown flag -http-addr, did you mean "--http"?`,
+		"members -node a":                   `did you mean "--node"?`,
+		"members -help":                     `did you mean "--help"?`,
+		"members -wan":                      "unknown flag -wan; see",
+		"members --data-dir d":              "unknown flag --data-dir; see",
+		"kv get -recurse config/":           "hearsay kv list PREFIX",
+		"kv get --recurse config/":          "hearsay kv list PREFIX",
+		"kv delete -recurse config/":        `did you mean "--recurse"?`,
+		"kv put k -1 -flags=2":              `unknown flag -flags, did you mean "--flags"?`,
+		"keygen":                            "hearsay init --dir DIR",
+		"catalog services":                  "hearsay services",
+		"snapshot save backup.snap":         "hearsay kv backup FILE",
+		"lock -n 2 locks/job ./job":         "--etcd",
+	} {
+		var out strings.Builder
+		code := run(&terminal{ctx: t.Context(), stdout: &out, stderr: &out, args: strings.Fields(line)})
+		if code != exitUsage || !strings.Contains(out.String(), want) || strings.Contains(out.String(), `"-h"`) {
+			t.Errorf("hearsay %s: exit code %d, want %q in:\n%s", line, code, want, &out)
+		}
+	}
+}
