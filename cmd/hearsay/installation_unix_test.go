@@ -1,0 +1,110 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
+	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+)
+
+// These tests install hearsay as a newcomer does who reads nothing but what the program prints.
+
+// newHost is a directory, and the variables that stand in for the name and the default ports of a host.
+type newHost struct {
+	*testing.T
+	dir, gossip, variables string
+}
+
+func hostNamed(t *testing.T, name string) newHost {
+	h := newHost{T: t, dir: t.TempDir(), gossip: ports.Addr(t)}
+	h.variables = fmt.Sprintf("export HEARSAY_NAME=%s HEARSAY_BIND=%s HEARSAY_HTTP=%s HEARSAY_DNS=off; ", name, h.gossip, ports.Addr(t))
+	return h
+}
+
+func (h newHost) fails(line string) string {
+	h.Helper()
+	out, err := inShell(h.T, h.dir, h.variables+line)
+	if err == nil {
+		h.Fatalf("%s succeeds: %s", line, out)
+	}
+	return out
+}
+
+// startAgent runs a line that starts an agent, and waits until the agent is ready.
+func (h newHost) startAgent(line string) *launch.Process {
+	h.Helper()
+	ctx, cancel := context.WithTimeout(h.Context(), scriptTime)
+	defer cancel()
+	cmd := exec.CommandContext(h.Context(), "sh", "-c", h.variables+"exec "+line)
+	cmd.Dir = h.dir
+	p, _, err := launch.Agent(ctx, cmd)
+	if err != nil {
+		h.Fatalf("%s: %v", line, err)
+	}
+	h.Cleanup(p.Kill)
+	succeeds(h.T, h.dir, h.variables+"hearsay info --ready --wait 50s")
+	return p
+}
+
+func (h newHost) awaitMembers(count int) {
+	h.Helper()
+	if err := launch.Await(h.Context(), scriptTime, 100*time.Millisecond, func() error {
+		if out := succeeds(h.T, h.dir, h.variables+"hearsay members"); strings.Count(out, "alive") != count {
+			return fmt.Errorf("want %d members that are alive:\n%s", count, out)
+		}
+		return nil
+	}); err != nil {
+		h.Fatal(err)
+	}
+}
+
+func TestTheAdviceOfACommandWithoutAnAgentStartsOne(t *testing.T) {
+	testsize.Slow(t)
+	h := hostNamed(t, "a")
+	h.startAgent(lineAfter(t, h.fails("hearsay members"), "on this host, run "))
+	h.awaitMembers(1)
+}
+
+func TestTheAdviceOfAFirstInstallationFormsOneCluster(t *testing.T) {
+	testsize.Medium(t)
+	first := hostNamed(t, "a")
+	create, _, _ := strings.Cut(lineAfter(t, first.fails("hearsay agent"), "`"), "`")
+	if same := lineAfter(t, first.fails("hearsay keygen"), "run "); same != create {
+		t.Errorf("the agent advises %q, and keygen %q", create, same)
+	}
+	startCommand := func(init string) string {
+		line := "hearsay agent " + lineAfter(t, succeeds(t, first.dir, strings.ReplaceAll(init, "DIR", "'the key'")), "hearsay agent ")
+		return strings.ReplaceAll(line, "FIRST_HOST", first.gossip)
+	}
+	start := startCommand(create)
+	agents := []*launch.Process{first.startAgent(start)}
+	for _, name := range []string{"b", "c"} {
+		h := hostNamed(t, name)
+		succeeds(t, first.dir, "cp -Rp 'the key' "+h.dir)
+		agents = append(agents, h.startAgent(start))
+	}
+	first.awaitMembers(3)
+	succeeds(t, first.dir, first.variables+"hearsay kv put k v --copies all") // it fails unless all agents have a disk
+
+	// After the loss of the key, the advice names the data that is left.
+	for _, p := range agents {
+		p.Kill()
+	}
+	if err := os.RemoveAll(filepath.Join(first.dir, "the key")); err != nil {
+		t.Fatal(err)
+	}
+	succeeds(t, first.dir, "mv data old")
+	if again := startCommand(create + " --data old"); again != strings.Replace(start, "--data data", "--data old", 1) {
+		t.Errorf("after the loss of the key, init advises %s", again)
+	}
+}
