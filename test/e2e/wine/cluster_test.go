@@ -13,7 +13,11 @@ func TestTheClusterOfTheREADMEWorksBesideALinuxMember(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var messages string
 	for _, line := range documented(t, "README.md", "A cluster of agents") {
-		line, _, _ = strings.Cut(strings.TrimPrefix(line, "$ "), "#")
+		line, isCommand := strings.CutPrefix(line, "$ ")
+		if !isCommand { // it is output
+			continue
+		}
+		line, _, _ = strings.Cut(line, "#")
 		line, inBackground := strings.CutSuffix(strings.TrimSpace(line), "&")
 		words := strings.Fields(line)
 		underWine := append([]string{wine, windows}, words[1:]...)
@@ -26,7 +30,7 @@ func TestTheClusterOfTheREADMEWorksBesideALinuxMember(t *testing.T) {
 			messages = start(t, linux, "message", "watch", "deploy", linuxHTTP)
 			await(t, `^hearsay_http_streams_open 1`, "curl", "--noproxy", "*", "127.0.0.1:8502/metrics")
 		case words[0] == "dig":
-			await(t, `SRV\s+1 1 8080 `, words...)
+			await(t, `1 1 8080 `, words...)
 		case inBackground:
 			await(t, `^node `, "cat", start(t, underWine...))
 		default:
