@@ -1,5 +1,3 @@
-//go:build !386 && !s390x
-
 package udp
 
 import (
@@ -22,15 +20,15 @@ import (
 // opener opens a transport that the test closes.
 type opener func(t testing.TB, bind string) *Transport
 
-// listenPortable opens a transport that uses package net, as other systems do.
+// listenPortable opens a transport that sends only through package net, as other systems do.
 func listenPortable(t testing.TB, bind string) *Transport {
 	tr := listen(t, bind)
-	tr.direct = nil
+	tr.prompt = nil
 	return tr
 }
 
 func onBothPaths(t *testing.T, test func(*testing.T, opener)) {
-	t.Run("direct", func(t *testing.T) { test(t, listen) })
+	t.Run("prompt", func(t *testing.T) { test(t, listen) })
 	t.Run("portable", func(t *testing.T) { test(t, listenPortable) })
 }
 
@@ -81,7 +79,7 @@ func carry(t *testing.T, from, to *Transport, ip string) netip.AddrPort {
 	return sender
 }
 
-// TestConformance covers the direct path.
+// TestConformance covers the path of promptSender.
 func TestThePortablePathConforms(t *testing.T) {
 	for _, bind := range []string{"127.0.0.1:0", "[::1]:0"} {
 		t.Run(bind, func(t *testing.T) {
