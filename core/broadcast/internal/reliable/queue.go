@@ -123,13 +123,16 @@ func (q *Queue[T]) Close(e *Entry[T]) {
 	*e = Entry[T]{first: e.first, sent: e.ackDue()}
 }
 
-// Trim moves first past closed entries.
+// Trim moves first past closed entries. A queue that becomes empty has no deadline.
 func (q *Queue[T]) Trim() {
 	for q.first != q.next && q.At(q.first).state == Closed {
 		if q.first == q.unsent { // it was recalled before it was sent
 			q.unsent++
 		}
 		q.first++
+	}
+	if q.Len() == 0 {
+		q.due = member.Never
 	}
 }
 
