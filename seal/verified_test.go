@@ -3,6 +3,8 @@ package seal
 import (
 	"slices"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/sigcache"
 )
 
 func TestOnlyTheVerySignatureIsRemembered(t *testing.T) {
@@ -58,7 +60,7 @@ func BenchmarkVerify(b *testing.B) {
 	b.Run("new", func(b *testing.B) {
 		signature := i.Sign(message)
 		for b.Loop() {
-			clear(verified[:])
+			verified = sigcache.Cache{}
 			Verify(i.ID(), i.Public(), message, signature)
 		}
 	})

@@ -70,9 +70,9 @@ func digest(public, message []byte) []byte {
 func treePatches(root string) []patch {
 	file := "internal/sigcache/sigcache.go"
 	if _, err := os.Stat(filepath.Join(root, file)); err != nil {
-		file = "seal/identity.go" // up to release 0.8
+		return []patch{{file: "seal/identity.go", old: "slot.Store(&kept)", new: "_, _ = slot, kept"}} // up to release 0.8
 	}
-	return []patch{{file: file, old: "slot.Store(&kept)", new: "_, _ = slot, kept"}}
+	return []patch{{file: file, old: "if !ed25519.Verify(pub, msg, sig) {", new: "return ed25519.Verify(pub, msg, sig); $0"}}
 }
 
 // overlay has the patched text of files, by path.

@@ -21,13 +21,7 @@ func TestANodeWithItsOwnCacheVerifiesWhatOthersHaveVerified(t *testing.T) {
 	if !sharing.Verify(signer.ID(), &public, message, &signature) || !own.Verify(signer.ID(), &public, message, &signature) {
 		t.Fatal("a good signature was refused")
 	}
-	stored := 0
-	for i := range own.cache {
-		if own.cache[i].Load() != nil {
-			stored++
-		}
-	}
-	if stored != 1 {
+	if stored := own.cache.Len(); stored != 1 {
 		t.Errorf("the node's cache has %d signatures, want the one that it has checked", stored)
 	}
 	if own.Verify(member.NodeID{1}, &public, message, &signature) {
