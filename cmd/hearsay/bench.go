@@ -25,6 +25,8 @@ type benchClusterCmd struct {
 	Patience  time.Duration `default:"2m" help:"Maximum time to wait for all nodes to discover each other, and later to detect a crash (default: ${default})."`
 	Settle    time.Duration `default:"10s" help:"Time to wait between the end of the join phase and the start of the idle phase (default: ${default})."`
 	Idle      time.Duration `default:"15s" help:"How long to measure the resource usage of the idle cluster (default: ${default})."`
+
+	ShareSignatures bool `help:"Verify each signature once for all nodes, instead of at each node. A large cluster then forms much sooner, but CPU time and heap are understated."`
 }
 
 // benchPoll is how often the benchmark checks whether all views are full. A check is cheap.
@@ -34,7 +36,10 @@ func (c *benchClusterCmd) Run(t *terminal) error {
 	options := benchcluster.Options{
 		Nodes: c.Nodes, Patience: c.Patience, Poll: benchPoll, Settle: c.Settle, Idle: c.Idle,
 	}
-	setup := benchcluster.Setup{Sealed: true, Metadata: c.Metadata, Seeds: c.Seeds, Disk: c.Disk, Facts: c.Facts, WaitReady: c.WaitReady}
+	setup := benchcluster.Setup{
+		Sealed: true, Metadata: c.Metadata, Seeds: c.Seeds, Disk: c.Disk, Facts: c.Facts, WaitReady: c.WaitReady,
+		ShareSignatures: c.ShareSignatures,
+	}
 	if err := errors.Join(options.Validate(), setup.Validate()); err != nil {
 		return errors.Join(err, silent{errUsage})
 	}
@@ -52,6 +57,9 @@ func (c *benchClusterCmd) Run(t *terminal) error {
 	result.Sealed, result.Metadata = setup.Sealed, setup.Metadata
 	result.Seeds, result.Disk = setup.SeedsAmong(c.Nodes), setup.Disk
 	result.Facts, result.WaitReady = setup.Facts, setup.WaitReady
+	if setup.ShareSignatures {
+		result.ShareSignatures, result.Note = true, benchcluster.SharedSignaturesNote
+	}
 	if c.JSON {
 		return printJSON(t.stdout, result)
 	}

@@ -57,7 +57,11 @@ func NewNodes(s Setup) *Nodes { return &Nodes{setup: s} }
 // Start implements [Cluster]. The seeds are started first because their addresses are
 // not known earlier; all others start and join at once, unless they are staggered.
 func (c *Nodes) Start(ctx context.Context, nodes int) error {
-	sigcache.Separate()
+	if c.setup.ShareSignatures {
+		sigcache.Share()
+	} else {
+		sigcache.Separate()
+	}
 	base := hearsay.LAN()
 	base.Logger = slog.New(slog.DiscardHandler)
 	if base.Insecure = !c.setup.Sealed; c.setup.Sealed {

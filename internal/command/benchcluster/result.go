@@ -52,6 +52,9 @@ func (t Traffic) Sub(earlier Traffic) Traffic {
 	}
 }
 
+// SharedSignaturesNote is the [Result.Note] of a cluster with [Setup.ShareSignatures].
+const SharedSignaturesNote = "CPU time and heap are understated, because the nodes shared their verified signatures."
+
 // Result is one measurement of one cluster. Rates and shares are of the idle
 // phase unless their name starts with join. A rate is 0, never NaN, when there
 // was nothing to divide by.
@@ -67,6 +70,9 @@ type Result struct {
 	Disk      bool `json:"disk,omitempty"`
 	Facts     int  `json:"facts,omitempty"`
 	WaitReady bool `json:"wait_ready,omitempty"`
+
+	ShareSignatures bool   `json:"share_signatures,omitempty"`
+	Note            string `json:"note,omitempty"` // what a reader must know about the figures
 
 	FullSeconds float64 `json:"full_s"`          // from Start to full views; time waited when FullOK is false
 	FullOK      bool    `json:"full_ok"`         // all views were full before patience ran out

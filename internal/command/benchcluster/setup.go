@@ -26,6 +26,9 @@ type Setup struct {
 	Facts int
 	// WaitReady calls that method at each node. The join lasts until all calls have returned.
 	WaitReady bool
+	// ShareSignatures lets the nodes use the process's cache of good signatures, so that a large cluster forms sooner.
+	// CPU time and heap are then understated.
+	ShareSignatures bool
 }
 
 // Production returns the settings that the manual recommends, with a little data.

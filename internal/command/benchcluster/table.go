@@ -51,5 +51,8 @@ func WriteTable(w io.Writer, r Result) error {
 		line := fmt.Sprintf("%s\t%.*f\t%s", strings.TrimSuffix(m.Name+", "+m.Unit, ", "), m.Digits, m.Value(r), m.Meaning)
 		fmt.Fprintln(table, strings.TrimSuffix(line, "\t"))
 	}
+	if r.Note != "" {
+		fmt.Fprintf(table, "\n%s\n", r.Note)
+	}
 	return table.Flush()
 }
