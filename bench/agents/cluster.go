@@ -203,7 +203,8 @@ func (s *site) startConsul(ctx context.Context) (*cluster, error) {
 		a := s.newAgent()
 		c.agents = append(c.agents, a)
 		cmd := a.command(ctx, s.consul, "agent", "-node", a.name, "-data-dir", a.dir, "-bind", a.ip, "-client", a.ip, "-retry-join", c.agents[0].ip,
-			"-retry-interval", "1s", "-hcl", "disable_update_check = true", "-hcl", "performance { raft_multiplier = 1 }")
+			"-retry-interval", "1s", "-hcl", "disable_update_check = true", "-hcl", "performance { raft_multiplier = 1 }",
+			"-hcl", "dns_config { use_cache = true }")
 		if i < servers {
 			cmd.Args = append(cmd.Args, "-server", "-bootstrap-expect", fmt.Sprint(min(servers, s.nodes)))
 		}

@@ -25,32 +25,40 @@ const instancesEach = 2
 func Discovery() harness.Workload {
 	var s site
 	var idle time.Duration
+	var onlyReads bool
 	return s.workload(harness.Workload{
 		Name: "discovery", About: "agents: idle cost, reads, and the time until a failure is known, beside Consul", Nodes: []int{10}, Runs: 3,
 		Flags: func(flags *flag.FlagSet) {
 			s.consulFlag(flags)
 			flags.DurationVar(&idle, "idle", 30*time.Second, "pause after the start, and then for how long CPU and traffic are counted")
+			flags.BoolVar(&onlyReads, "reads", false, "measure only the reads over HTTP and DNS")
 		},
 	}, func(ctx context.Context, f *harness.Figures) error {
 		if s.nodes < 6 {
 			return errors.New("want 6 nodes or more")
 		}
-		err := discovery(ctx, s.startHearsay, idle, f)
+		err := discovery(ctx, s.startHearsay, idle, onlyReads, f)
 		if err == nil && s.consul != "" {
-			err = discovery(ctx, s.startConsul, idle, f)
+			err = discovery(ctx, s.startConsul, idle, onlyReads, f)
 		}
 		return err
 	})
 }
 
 // discovery measures one system, while no other runs. The last agent answers the reads.
-func discovery(ctx context.Context, start func(context.Context) (*cluster, error), idle time.Duration, f *harness.Figures) error {
+func discovery(ctx context.Context, start func(context.Context) (*cluster, error), idle time.Duration, onlyReads bool, f *harness.Figures) error {
 	c, err := start(ctx)
 	if err != nil {
 		return err
 	}
 	defer kill(c.agents)
-	if err := errors.Join(c.offerWeb(ctx, instancesEach), c.idle(ctx, idle, f)); err != nil {
+	if err := c.offerWeb(ctx, instancesEach); err != nil {
+		return err
+	}
+	if onlyReads {
+		return errors.Join(harness.Sleep(ctx, idle), c.reads(ctx, f))
+	}
+	if err := c.idle(ctx, idle, f); err != nil {
 		return err
 	}
 	times, err := c.healthChanges(ctx, 40, instancesEach, c.last())
@@ -87,7 +95,7 @@ func (c *cluster) failures(ctx context.Context, f *harness.Figures) error {
 	return nil
 }
 
-// reads asks as fast as the last agent answers. Consul may answer HTTP from the cache of that agent.
+// reads asks as fast as the last agent answers. Consul may answer from the cache of that agent.
 func (c *cluster) reads(ctx context.Context, f *harness.Figures) error {
 	http, httpErr := c.last().askHTTP(ctx, passing+"&cached")
 	dns, dnsErr := c.last().askDNS(ctx, "web.service.consul A")

@@ -55,9 +55,10 @@ func (p *process) call(c node.Command) (r node.Reply, err error) {
 type cluster []*process
 
 // form starts the seeds and then all other nodes, and waits until all have joined.
-func (c cluster) form(size int, dir string) error {
+func (c cluster) form(system string, size int, dir string) error {
 	start := func(i int) error {
-		_, err := c[i].call(node.Command{Start: &node.Config{Index: i, Nodes: len(c), Size: size, Dir: filepath.Join(dir, strconv.Itoa(i))}})
+		cfg := node.Config{System: system, Index: i, Nodes: len(c), Size: size, Dir: filepath.Join(dir, strconv.Itoa(i))}
+		_, err := c[i].call(node.Command{Start: &cfg})
 		return err
 	}
 	seeds := min(node.Seeds, len(c))

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/bench/node"
@@ -35,6 +36,7 @@ type settings struct {
 	size               int
 	rates              []int
 	settle, idle, hold time.Duration
+	age                time.Duration
 }
 
 // Workload measures the join, the idle nodes, and then one sender at rising rates.
@@ -42,7 +44,7 @@ func Workload() harness.Workload {
 	s := &settings{rates: []int{35, 100, 300, 1000, 3000, 5000, 10000, 20000, 30000}}
 	return harness.Workload{
 		Name: "processes", About: "one process for each node: CPU, resident memory, latency and the highest rate",
-		Systems: []string{"hearsay", "gossipsub", "memberlist", "serf"}, Nodes: []int{16}, Runs: 3, Isolated: true,
+		Systems: []string{"hearsay", "gossipsub", "memberlist", "memberlist-udp", "serf"}, Nodes: []int{16}, Runs: 3, Isolated: true,
 		Flags: func(flags *flag.FlagSet) {
 			flags.StringVar(&s.program, "program", "", "the `file` of a program in node, for one system (default: build it from this checkout)")
 			flags.IntVar(&s.size, "size", 64, "`bytes` of a payload")
@@ -50,10 +52,12 @@ func Workload() harness.Workload {
 			flags.DurationVar(&s.settle, "settle", 10*time.Second, "pause after the join, in which its rumors end")
 			flags.DurationVar(&s.idle, "idle", 10*time.Second, "length of the idle phase")
 			flags.DurationVar(&s.hold, "hold", 4*time.Second, "length of a step")
+			flags.DurationVar(&s.age, "age", 0, "for how long each rate is sent before its step; hearsay's messages expire after a minute")
 		},
 		Build: func(ctx context.Context, j harness.Job) (err error) {
 			if s.program == "" {
-				_, err = harness.Output(exec.CommandContext(ctx, "go", "build", "-o", j.Program, "./node/"+j.System))
+				library, _, _ := strings.Cut(j.System, "-")
+				_, err = harness.Output(exec.CommandContext(ctx, "go", "build", "-o", j.Program, "./node/"+library))
 			}
 			return err
 		},
@@ -65,8 +69,8 @@ func (s *settings) measure(ctx context.Context, j harness.Job, f *harness.Figure
 	if s.size < node.SizeMin {
 		return fmt.Errorf("-size %d: want %d or more", s.size, node.SizeMin)
 	}
-	if s.idle <= 0 || s.hold <= 0 {
-		return errors.New("-idle and -hold must be above 0")
+	if s.idle <= 0 || s.hold <= 0 || s.age < 0 {
+		return errors.New("-idle and -hold must be above 0, and -age must not be negative")
 	}
 	dir, err := os.MkdirTemp("", "processes")
 	if err != nil {
@@ -87,7 +91,7 @@ func (s *settings) measure(ctx context.Context, j harness.Job, f *harness.Figure
 		c = append(c, p)
 	}
 	patience := time.AfterFunc(joinMax, func() { stop(errors.New("the cluster has not formed")) })
-	took, cpu, err := c.during(func() error { return c.form(s.size, dir) })
+	took, cpu, err := c.during(func() error { return c.form(j.System, s.size, dir) })
 	patience.Stop()
 	if err != nil {
 		return err
@@ -119,8 +123,11 @@ func (s *settings) raise(ctx context.Context, c cluster, f *harness.Figures) err
 	var whole, kept, next int
 	var steps harness.Figures
 	for _, rate := range s.rates {
-		step := node.Step{First: next, Messages: int(math.Ceil(float64(rate) * s.hold.Seconds())), Rate: rate}
-		next += step.Messages
+		aging, step := s.stepsAt(rate, next)
+		next = step.First + step.Messages
+		if _, err := c[sender].call(node.Command{Send: &aging}); err != nil {
+			return err
+		}
 		o, err := c.offer(ctx, step)
 		if err != nil {
 			return err
@@ -142,6 +149,13 @@ func (s *settings) raise(ctx context.Context, c cluster, f *harness.Figures) err
 	f.Add("keeps up", "/s", float64(kept))
 	*f = append(*f, steps...)
 	return nil
+}
+
+// stepsAt returns the messages that age a stream, and those that follow them and are measured.
+func (s *settings) stepsAt(rate, first int) (aging, measured node.Step) {
+	messages := func(d time.Duration) int { return int(math.Ceil(float64(rate) * d.Seconds())) }
+	aging = node.Step{First: first, Messages: messages(s.age), Rate: rate}
+	return aging, node.Step{First: first + aging.Messages, Messages: messages(s.hold), Rate: rate}
 }
 
 // offer runs one step. CPU time counts while the sender sends, and includes the nodes' background work.

@@ -94,6 +94,7 @@ func (c *gossipsubs) create(ctx context.Context, index int) error {
 		ctx, n.host,
 		pubsub.WithPeerOutboundQueueSize(gossipQueue),
 		pubsub.WithValidateQueueSize(gossipQueue),
+		pubsub.WithMessageSignaturePolicy(pubsub.StrictNoSign), // the other systems do not sign messages either
 		pubsub.WithRawTracer(&n.tracer),
 		pubsub.WithLogger(quiet), pubsub.WithRPCLogger(quiet),
 	)

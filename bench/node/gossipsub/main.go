@@ -39,7 +39,7 @@ func start(ctx context.Context, c node.Config, deliver func([]byte)) (node.Node,
 	}
 	quiet := slog.New(slog.DiscardHandler)
 	gossip, err := pubsub.NewGossipSub(ctx, h, pubsub.WithPeerOutboundQueueSize(queue), pubsub.WithValidateQueueSize(queue),
-		pubsub.WithLogger(quiet), pubsub.WithRPCLogger(quiet))
+		pubsub.WithMessageSignaturePolicy(pubsub.StrictNoSign), pubsub.WithLogger(quiet), pubsub.WithRPCLogger(quiet))
 	if err != nil {
 		return node.Node{}, err
 	}

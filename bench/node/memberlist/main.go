@@ -1,8 +1,10 @@
-// Command memberlist embeds one node of memberlist; see package node.
+// Command memberlist embeds one node of memberlist; see package node. As the system memberlist-udp, it does not gossip
+// messages, but sends each of them to every member. That is as quick as one datagram, and repairs nothing.
 package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log"
 	"slices"
@@ -16,10 +18,11 @@ import (
 func main() { node.Main(start) }
 
 func start(_ context.Context, c node.Config, deliver func([]byte)) (node.Node, error) {
-	d := &delegate{deliver: deliver, members: node.NewMembers(), seen: make(map[[8]byte]bool)}
+	d := &delegate{deliver: deliver, members: node.NewMembers(), seen: make(map[[8]byte]bool), direct: c.System == "memberlist-udp"}
 	cfg := memberlist.DefaultLANConfig()
 	cfg.Name, cfg.BindAddr, cfg.Logger = c.Name(), node.Addr(c.Index).Addr().String(), log.New(io.Discard, "", 0)
 	cfg.SecretKey, cfg.Delegate, cfg.Events = make([]byte, 32), d, d
+	cfg.EnableCompression = false // it takes CPU time for each packet, and the payloads do not compress
 	d.queue.NumNodes, d.queue.RetransmitMult = d.members.Live, cfg.RetransmitMult
 	list, err := memberlist.Create(cfg)
 	if err != nil {
@@ -32,10 +35,22 @@ func start(_ context.Context, c node.Config, deliver func([]byte)) (node.Node, e
 	return node.Node{
 		Formed: func(ctx context.Context) error { return d.members.Await(ctx, c.Nodes) },
 		Publish: func(_ context.Context, payload []byte) error {
+			if d.direct {
+				return sendToEach(list, cfg.Name, payload)
+			}
 			d.spread(payload)
 			return nil
 		},
 	}, nil
+}
+
+func sendToEach(list *memberlist.Memberlist, self string, payload []byte) (err error) {
+	for _, m := range list.Members() {
+		if m.Name != self {
+			err = errors.Join(err, list.SendBestEffort(m, payload))
+		}
+	}
+	return err
 }
 
 // delegate makes a broadcast of memberlist's queue: a node queues each new message again, as Serf and Alertmanager do.
@@ -43,6 +58,7 @@ type delegate struct {
 	deliver func([]byte)
 	members *node.Members
 	queue   memberlist.TransmitLimitedQueue
+	direct  bool // messages come straight from their sender, and are not queued
 
 	mu   sync.Mutex
 	seen map[[8]byte]bool // by sequence number
@@ -61,7 +77,7 @@ func (d *delegate) spread(payload []byte) bool {
 }
 
 func (d *delegate) NotifyMsg(payload []byte) {
-	if d.spread(payload) {
+	if d.direct || d.spread(payload) {
 		d.deliver(payload)
 	}
 }

@@ -27,6 +27,7 @@ func start(_ context.Context, c node.Config, deliver func([]byte)) (node.Node, e
 	cfg.UserEventSizeLimit = max(cfg.UserEventSizeLimit, c.Size+envelope)
 	list := cfg.MemberlistConfig
 	list.BindAddr, list.Logger, list.SecretKey = node.Addr(c.Index).Addr().String(), discard, make([]byte, 32)
+	list.EnableCompression = false // as for memberlist
 	s, err := serf.Create(cfg)
 	if err != nil {
 		return node.Node{}, err

@@ -130,6 +130,7 @@ func (w *world) startConsul() (eu, us *agent) {
 		for i := 2; i < 4; i++ {
 			host := w.lab.Host(d*size + i)
 			settings := fmt.Sprintf(`disable_update_check = true, ports { http = 9500, dns = 9600 }, retry_interval = "1s", retry_join = ["%s"]`, w.lab.Host(d*size+2).Addr())
+			settings += ", dns_config { use_cache = true }" // otherwise each remote query crosses the link
 			if i == 2 {
 				settings += fmt.Sprintf(`, server = true, bootstrap = true, performance { raft_multiplier = 1 }, retry_interval_wan = "1s", retry_join_wan = ["%s"]`, w.lab.Host(2).Addr())
 			}
