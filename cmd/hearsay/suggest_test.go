@@ -8,7 +8,7 @@ import (
 func TestConsulsCommandsGetTheirCounterparts(t *testing.T) {
 	for line, want := range map[string]string{
 		"agent -dev":                        `unknown flag -dev, did you mean "--dev"?; see hearsay agent --help`,
-		"agent --name -x --insecure -dev":   `unknown flag -dev, did you mean "--dev"?`,
+		"agent --name -d --insecure -dev":   `unknown flag -dev, did you mean "--dev"?`,
 		"agent --data-dir /var/lib":         `unknown flag --data-dir, did you mean "--data"?`,
 		"agent -data-dir=/var/lib -dev":     `unknown flag -data-dir, did you mean "--data"?`,
 		"agent -node=a":                     `did you mean "--name"?`,
@@ -20,6 +20,8 @@ func TestConsulsCommandsGetTheirCounterparts(t *testing.T) {
 		"agent --secrte s":                  `did you mean "--secret"?`,
 		"members -http-addr=127.0.0.1:8500": `unknown flag -http-addr, did you mean "--http"?`,
 		"members -node a":                   `did you mean "--node"?`,
+		"members --name a -json":            `unknown flag -json, did you mean "--json"?`,
+		"sim spread -k3 --nodez 5":          `unknown flag --nodez, did you mean`,
 		"members -help":                     `did you mean "--help"?`,
 		"members -wan":                      "unknown flag -wan; see",
 		"members --data-dir d":              "unknown flag --data-dir; see",
