@@ -14,8 +14,9 @@ import (
 // (ring.Of) and discover (discover.Of) take one.
 //
 // In the simulator handlers run one after another while the test lets time pass, so such an
-// application reacts in handlers and starts no goroutine that calls the node. AnyNode may gain
-// methods: a type of your own that implements it should embed one.
+// application reacts in handlers and starts no goroutine that calls the node. AnyNode gains no
+// methods, because programs may implement it. For a later method of both kinds of node, such as [Node.RequestFunc],
+// declare an interface that embeds AnyNode and adds the method.
 type AnyNode interface {
 	Self() Member
 	Members() []Member

@@ -172,7 +172,7 @@ type Publish struct {
 
 // Send sends a message to one member. Topic and Payload are copied. With Once, the message goes
 // in one datagram, which may be lost, and no event follows. Otherwise an event SendEnded says
-// whether it has arrived.
+// whether it has arrived, and Call may make the message a request or a reply.
 //
 // The step sets the other fields. Seq is the number of the message. Arrived is set if To is this
 // node, so that the message has arrived already. Err is an error of package broadcast, wrapped:
@@ -181,6 +181,7 @@ type Send struct {
 	To      member.NodeID
 	Topic   string
 	Payload []byte
+	Call    wire.Call
 	Once    bool
 	Seq     uint64
 	Arrived bool

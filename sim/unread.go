@@ -12,12 +12,14 @@ type unread[T any] struct {
 	lost int
 }
 
-func (u *unread[T]) add(v T) {
+// add reports whether there was room for the value.
+func (u *unread[T]) add(v T) bool {
 	if len(u.values) < unreadMax {
 		u.values = append(u.values, v)
-		return
+		return true
 	}
 	u.lost++
+	return false
 }
 
 // take returns all values. If some were lost, mark makes a marker from their number and the first

@@ -301,6 +301,35 @@ var broadcastGoldens = []golden{
 			67 6f             ; payload`,
 	},
 	{
+		name: "direct, request",
+		message: &wire.Direct{
+			Number: aNumber, Epoch: 4660, Seq: 300, Floor: 300,
+			Body: contentOf(wire.Content{
+				Topic: []byte("get"), Call: wire.Call{Kind: wire.CallRequest, Epoch: 7, Number: 9, Timeout: 5 * time.Second}, Payload: []byte("k"),
+			}, nil),
+		},
+		size:     23,
+		describe: `direct 4660.300 number=16909060 floor=300 "get" "k" request #9 for epoch 7 timeout=5s`,
+		ends:     []int{20},
+		open:     true,
+		text: `
+			27          ; type
+			15          ; length, uvarint
+			00          ; flags
+			01 02 03 04 ; number
+			b4 24       ; epoch, uvarint
+			ac 02       ; seq, uvarint
+			00          ; seq less floor, uvarint
+			10          ; content flags
+			03          ; topic length
+			67 65 74    ; topic
+			01          ; call kind
+			07          ; call epoch, uvarint
+			09          ; call number, uvarint
+			88 27       ; timeout in ms, uvarint
+			6b          ; payload`,
+	},
+	{
 		name: "direct, once",
 		message: &wire.Direct{
 			Once: true, Epoch: 4660, Seq: 300, Body: contentOf(wire.Content{Topic: []byte("tick")}, nil),
@@ -365,7 +394,8 @@ func TestRelayLimits(t *testing.T) {
 		{"no topic", "relay", []string{"topic length", "00", "topic", ""}, "content topic"},
 		{"topic of 128", "relay", []string{"topic length", "80", "topic", repeat("61", 128)}, ""},
 		{"topic of 129", "relay", []string{"topic length", "81", "topic", repeat("61", 129)}, "content topic"},
-		{"flag of a later content", "relay", []string{"content flags", "10"}, "content flags"},
+		{"a call", "relay", []string{"content flags", "10"}, "content flags"},
+		{"flag of a later content", "relay", []string{"content flags", "20"}, "content flags"},
 		{"an ack wanted of no query", "relay", []string{"content flags", "04"}, "content flags"},
 		{"a filter for all", "relay", []string{"content flags", "08", "payload", "00 00 00 67 6f"}, "content filter"},
 		{"a filter for some", "relay", []string{"content flags", "08", "payload", "00 00 02 65 75 67 6f"}, ""},

@@ -89,7 +89,7 @@ func (m *Direct) Decode(body []byte) error {
 	}
 	m.Body = r.rest()
 	var c Content
-	if r.content(&c); r.err != nil {
+	if r.directContent(&c); r.err != nil {
 		return r.err
 	}
 	if c.Query || c.Ordered {

@@ -23,6 +23,12 @@ func TestDirectLimits(t *testing.T) {
 		{"an ordered one", "direct", []string{"content flags", "01"}, "direct content"},
 		{"a query", "direct", []string{"content flags", "02", "payload", "07 00 00 00"}, "direct content"},
 		{"a filter for some", "direct", []string{"content flags", "08", "payload", "00 00 02 65 75 67 6f"}, ""},
+		{"an ordered call", "direct, request", []string{"content flags", "11"}, "content flags"},
+		{"call kind 0", "direct, request", []string{"call kind", "00"}, "call kind"},
+		{"the last call kind", "direct, request", []string{"call kind", "06"}, ""},
+		{"a later call kind", "direct, request", []string{"call kind", "07"}, "call kind"},
+		{"call number 0", "direct, request", []string{"call number", "00"}, "call number"},
+		{"a call number too high", "direct, request", []string{"call number", "81 80 80 80 80 80 80 08"}, "call number"},
 		{"last chunk too short", "direct, chunk", []string{size, "84 80 02"}, "direct chunk"},
 		{"last chunk too long", "direct, chunk", []string{size, "82 80 02"}, "end"},
 		{"chunk behind the last", "direct, chunk", []string{"chunk", "02"}, "direct chunk"},
@@ -45,6 +51,9 @@ func anyDirect(t *rapid.T) decoder {
 		c := wire.Content{
 			Topic:   rapid.SliceOfN(rapid.Byte(), 1, wire.TopicMax).Draw(t, "topic"),
 			Payload: rapid.SliceOfN(rapid.Byte(), 0, 100).Draw(t, "payload"),
+		}
+		if c.Call.Kind = wire.CallKind(rapid.IntRange(0, int(wire.CallRestarted)).Draw(t, "call")); c.Call.Kind != 0 {
+			c.Call.Epoch, c.Call.Number = m.Epoch, m.Seq
 		}
 		m.Body = contentOf(c, nil)
 		return m

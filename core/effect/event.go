@@ -141,6 +141,11 @@ const (
 	// MemberReplaced: ID was gone already, and By has now taken its name. If the name passes on as it
 	// goes, there is only MemberDied or MemberLeft.
 	MemberReplaced
+	// RequestReceived: ID sent a request, numbered Seq in Epoch, on topic Key. Elapsed is the time left for a reply.
+	// With Done, the request was meant for another epoch of this node, and no handler may run.
+	RequestReceived
+	// ReplyReceived: ID replied to request Seq of this node with Value. Count is the wire.CallKind.
+	ReplyReceived
 	kindEnd
 )
 
@@ -165,6 +170,7 @@ var kindNames = [...]string{
 	MemberRejected: "member-rejected", SelfRejected: "self-rejected", MemberObsolete: "member-obsolete",
 	MemberReported: "member-reported", MemberDefended: "member-defended",
 	MemberDegraded: "member-degraded", MemberMended: "member-mended",
+	RequestReceived: "request-received", ReplyReceived: "reply-received",
 }
 
 // String returns the kind's name.

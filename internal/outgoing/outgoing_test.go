@@ -51,19 +51,26 @@ func newQueue() (*machine, *Queue) {
 	return m, &Queue{Step: m.step}
 }
 
-func send(q *Queue, to byte, topics ...string) (all []*Message) {
+// message is a Message with its outcome.
+type message struct {
+	Message
+	ended chan error
+}
+
+func send(q *Queue, to byte, topics ...string) (all []*message) {
 	for _, topic := range topics {
-		m := New(member.NodeID{to}, topic, nil)
-		q.Send(m)
+		m := &message{Message{To: member.NodeID{to}, Topic: topic}, make(chan error, 1)}
+		m.OnEnd = func(err error) { m.ended <- err }
+		q.Send(&m.Message)
 		all = append(all, m)
 	}
 	return all
 }
 
 // outcome returns how a message has ended; false if it has not.
-func outcome(m *Message) (error, bool) {
+func outcome(m *message) (error, bool) {
 	select {
-	case err := <-m.Ended():
+	case err := <-m.ended:
 		return err, true
 	default:
 		return nil, false
@@ -77,9 +84,9 @@ func TestMessagesToOneMemberLeaveInOrder(t *testing.T) {
 	if want := []string{"a1", "a2", "b1"}; !slices.Equal(m.sent, want) {
 		t.Fatalf("sent %v, want %v: a busy member must not delay others", m.sent, want)
 	}
-	q.Withdraw(a[2]) // while it waits
+	q.Withdraw(&a[2].Message) // while it waits
 	m.end(q, core.Event{Seq: 2, Done: true})
-	q.Withdraw(a[0]) // while it is on its way
+	q.Withdraw(&a[0].Message) // while it is on its way
 	q.Retry()
 	if want := []string{"a1", "a2", "b1", "a4", "a5"}; !slices.Equal(m.sent, want) {
 		t.Errorf("sent %v, want %v", m.sent, want)

@@ -1,0 +1,159 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+func echoHandler(_ context.Context, q Question) ([]byte, error) {
+	if len(q.Payload) == 0 {
+		return nil, errors.New("nothing to echo")
+	}
+	return q.Payload, nil
+}
+
+func TestARequestReachesOnlyItsMember(t *testing.T) {
+	lab := New(t, Options{Nodes: 24, Seed: 1})
+	from, to := lab.Node(3), lab.Node(17)
+	for _, n := range lab.Running() {
+		n.HandleQueries(t.Context(), "put", func(context.Context, Question) ([]byte, error) { return []byte(n.Name()), nil })
+	}
+	lab.Advance(10 * time.Second)
+	before := lab.Stats()
+	for range 20 {
+		if answer, err := from.Request(t.Context(), to.ID(), "put", make([]byte, 10_000)); string(answer) != to.Name() {
+			t.Fatalf("%q, %v", answer, err)
+		}
+	}
+	after := lab.Stats()
+	if sent := after.Bytes + after.FrameBytes - before.Bytes - before.FrameBytes; sent > 220_000 {
+		t.Errorf("the cluster sent %d bytes for 200,000", sent)
+	}
+	if messages := append(from.Messages(), to.Messages()...); len(messages) > 0 {
+		t.Errorf("subscribers got %v", messages)
+	}
+	lab.Advance(time.Second)
+	if left := from.requests().Len() + to.requests().Len(); left > 0 {
+		t.Errorf("%d entries remain", left)
+	}
+}
+
+func TestASimulatedRequestFailsAsARealOneDoes(t *testing.T) {
+	lab, ctx := New(t, Options{Nodes: 4, Seed: 1}), t.Context()
+	from, to := lab.Node(0), lab.Node(1)
+	check := func(to *Node, topic, payload string, want error, takes time.Duration) string {
+		t.Helper()
+		begun := lab.Now()
+		_, err := from.Request(ctx, to.ID(), topic, []byte(payload))
+		if took := lab.Now() - begun; !errors.Is(err, want) || took < takes || took > takes+100*time.Millisecond {
+			t.Errorf("%v after %v, want %v after %v", err, took, want, takes)
+		}
+		return fmt.Sprint(err)
+	}
+	for _, n := range []*Node{from, to} {
+		ended, end := context.WithCancel(ctx)
+		n.HandleQueries(ctx, "echo", echoHandler)
+		n.HandleQueries(ended, "other", echoHandler)
+		end()
+		check(n, "echo", "hello", nil, 0)
+		check(n, "other", "hello", view.ErrNoHandler, 0)
+		check(n, "", "hello", ErrTopic, 0)
+		if text := check(n, "echo", "", view.ErrHandlerFailed, 0); !strings.HasSuffix(text, "nothing to echo") {
+			t.Error(text)
+		}
+	}
+
+	to.Questions()
+	check(to, "other", "hello", context.DeadlineExceeded, view.QueryTimeout)
+	lab.Advance(time.Second)
+	if err := to.Answer(ctx, to.Questions()[0], nil); !errors.Is(err, ErrExpired) {
+		t.Errorf("a late answer: %v", err)
+	}
+	for range unreadMax {
+		from.RequestFunc(ctx, to.ID(), "other", nil, nil)
+	}
+	lab.Advance(time.Second)
+	check(to, "other", "hello", view.ErrHandlerBusy, 0)
+	lab.Advance(2 * view.QueryTimeout)
+	check(to, "echo", "hello", nil, 0)
+	lab.Advance(time.Second)
+	if left := from.requests().Len() + to.requests().Len(); left > 0 {
+		t.Errorf("%d entries remain", left)
+	}
+
+	_ = lab.Node(2).Shutdown(ctx)
+	lab.Advance(time.Second)
+	check(lab.Node(2), "echo", "hello", ErrGone, 0)
+	lab.Kill(0)
+	check(to, "echo", "hello", ErrClosed, 0)
+}
+
+func TestAHandlerAsksWithACallback(t *testing.T) {
+	lab, ctx := New(t, Options{Nodes: 2, Seed: 1}), t.Context()
+	from, to := lab.Node(0), lab.Node(1)
+	to.Questions()
+	var got string
+	from.After(0, func() {
+		if _, err := from.Request(ctx, to.ID(), "job", []byte("waits")); !errors.Is(err, ErrWouldWait) {
+			t.Errorf("a handler has waited: %v", err)
+		}
+		from.RequestFunc(ctx, to.ID(), "job", []byte("returns"), func(answer []byte, _ error) { got += string(answer) })
+	})
+	lab.Advance(time.Second)
+	for _, q := range to.Questions() {
+		if err := to.Answer(ctx, q, q.Payload); err != nil {
+			t.Error(err)
+		}
+	}
+	if lab.Advance(time.Minute); got != "returns" {
+		t.Errorf("got %q", got)
+	}
+}
+
+// The caller hears nothing from the member, so it repeats the request to the member's next process.
+func TestARestartedMemberDoesNotRunARequestAgain(t *testing.T) {
+	lab, ctx := New(t, Options{Nodes: 2, Seed: 1, KeepDisk: true}), t.Context()
+	runs := 0
+	lab.OnStart(func(n *Node) {
+		n.HandleQueries(ctx, "job", func(context.Context, Question) ([]byte, error) { runs++; return nil, nil })
+	})
+	for _, wait := range []int{10, 50, 200, 500} {
+		runs = 0
+		var result error
+		lab.CutOneWay([]int{1}, []int{0})
+		lab.Node(0).RequestFunc(ctx, lab.Node(1).ID(), "job", nil, func(_ []byte, err error) { result = err })
+		lab.Advance(time.Duration(wait) * time.Millisecond)
+		lab.Restart(1)
+		lab.Heal()
+		lab.Advance(time.Minute)
+		if runs != 1 || !errors.Is(result, ErrGone) {
+			t.Errorf("a restart after %d ms: %d runs, %v", wait, runs, result)
+		}
+	}
+}
+
+func TestARestartedCallerTakesNoReplyOfItsEarlierRun(t *testing.T) {
+	lab, ctx := New(t, Options{Nodes: 2, Seed: 1, KeepDisk: true}), t.Context()
+	to := lab.Node(1)
+	to.Questions()
+	lab.Node(0).RequestFunc(ctx, to.ID(), "job", []byte("first"), nil)
+	lab.Advance(100 * time.Millisecond)
+	from := lab.Restart(0)
+	lab.AdvanceUntil(time.Second, "the join", lab.Converged)
+	var got string
+	from.RequestFunc(ctx, to.ID(), "job", []byte("second"), func(answer []byte, _ error) { got = string(answer) })
+	lab.Advance(100 * time.Millisecond)
+	for _, q := range to.Questions() {
+		_ = to.Answer(ctx, q, q.Payload)
+		lab.Advance(100 * time.Millisecond)
+	}
+	if got != "second" {
+		t.Errorf("got %q", got)
+	}
+}
