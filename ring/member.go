@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/placement"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -23,6 +24,8 @@ const (
 	replicasMax = 16
 	// tokensMax bounds the tokens of a member of normal weight: 48 KiB.
 	tokensMax = 4096
+	// graceMax is how long a node remembers a member that has left, by default.
+	graceMax = 24 * time.Hour
 
 	replicasDefault = 3 // Dynamo's common choice (section 6): two copies survive one loss
 	// tokensDefault makes the shares of equal members differ by 1/√256 = 6 % (standard
@@ -38,7 +41,8 @@ type Member struct {
 	// Epoch is different for each run of the member. What a member kept in memory is lost when
 	// its epoch ends, although its keys stay the same.
 	Epoch member.Epoch
-	// State is Alive or Suspect. Members that are dead or have left are not on a ring.
+	// State is Alive or Suspect. A member that is dead or has left is on a ring only as a suspect,
+	// while it is held or within [Options.Grace].
 	State member.State
 	// Zone names what may fail as one: a rack, a room, a data centre. Members without a zone
 	// count as being in one together.
@@ -67,10 +71,23 @@ type Options struct {
 	// cluster. Metadata arrives in the order in which a member has written it. So if a member
 	// publishes its weight last, the others know the rest when they place it.
 	OptIn bool
+	// Grace is how long a member keeps its keys after it has left or died: up to 24 hours, default none. Meanwhile the
+	// member counts as a suspect and has a stand-in, and if it returns with its ID, no key moves. Choose more than a restart
+	// takes. The price is that the keys of a member that stays away have one copy fewer for that long.
+	//
+	// A member gets no grace period if it has the weight 0, so drain a member before you remove it for good. The period
+	// ends early when another member takes its name, or when it is retired or forgotten. It never brings back a member that
+	// is already off the ring.
+	//
+	// Only [Follow] and [Of] support Grace, and only for a real or simulated node itself, not for a type that wraps a node.
+	// The package documentation says when nodes disagree during a grace period.
+	Grace time.Duration
 }
 
 // ErrOptions is wrapped by the errors of [Options.Validate].
 var ErrOptions = errors.New("ring options")
+
+var errGrace = fmt.Errorf("%w: Grace needs Follow or Of, with a real or simulated node itself", ErrOptions)
 
 // Validate returns all that is wrong with the options, joined.
 func (o Options) Validate() error {
@@ -80,6 +97,9 @@ func (o Options) Validate() error {
 	}
 	if o.Tokens < 0 || o.Tokens > tokensMax {
 		errs = append(errs, fmt.Errorf("%w: %d tokens, want 1 to %d", ErrOptions, o.Tokens, tokensMax))
+	}
+	if o.Grace < 0 || o.Grace > graceMax {
+		errs = append(errs, fmt.Errorf("%w: a grace period of %v, want 0 to %v", ErrOptions, o.Grace, graceMax))
 	}
 	if o = o.filled(); o.ZoneKey == o.WeightKey {
 		errs = append(errs, fmt.Errorf("%w: zone and weight are both read from %q", ErrOptions, o.ZoneKey))

@@ -33,6 +33,9 @@ func New(opts Options, members []Member) (*Ring, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
+	if opts.Grace > 0 {
+		return nil, errGrace
+	}
 	empty := &Ring{opts: opts.filled()}
 	return empty.With(members), nil
 }

@@ -20,7 +20,8 @@ import (
 // cluster is a lab of which some nodes have started.
 type cluster struct {
 	*sim.Lab
-	writes, deletions int // of lists of dropped members
+	writes, deletions int   // of lists of dropped members
+	authors           []int // of those writes
 }
 
 func start(t *testing.T, running, spare int) *cluster {
@@ -32,6 +33,7 @@ func start(t *testing.T, running, spare int) *cluster {
 		}
 		if e.Kind == effect.MetaSet {
 			c.writes++
+			c.authors = append(c.authors, node)
 		} else {
 			c.deletions++
 		}
@@ -233,5 +235,57 @@ func TestARestartedMemberKeepsItsWeightOnlyForAMoment(t *testing.T) {
 	c.lose(1)
 	if keeper.Ring().Len() != 3 {
 		t.Error("the ring has changed after the end of its context")
+	}
+}
+
+func TestARestartedMemberKeepsItsZoneUntilItPublishesItAgain(t *testing.T) {
+	c := start(t, 3, 0)
+	publish := func(n *sim.Node) {
+		if err := n.SetMeta(t.Context(), "zone", []byte("north")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	publish(c.Node(2))
+	c.Advance(time.Second)
+	var zones []string
+	_, err := ring.Of(t.Context(), c.Node(0), ring.Options{}, func(_, after *ring.Ring) {
+		m, _ := after.Member(c.Node(2).ID())
+		zones = append(zones, m.Zone)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	restarted := c.Restart(2)
+	c.Advance(100 * time.Millisecond)
+	publish(restarted)
+	c.Advance(10 * time.Second)
+	if !slices.Equal(slices.Compact(zones), []string{"north"}) {
+		t.Errorf("the member was in the zones %q", zones)
+	}
+}
+
+// The list outlives the death that it names, because its author dies before it can delete the list.
+func TestAnOldListDoesNotPreventALaterHold(t *testing.T) {
+	for name, comeBack := range map[string]func(*cluster){
+		"in a new epoch":       func(c *cluster) { c.Restart(6); c.Restart(7) },
+		"in a new incarnation": func(c *cluster) { c.Resume(6); c.Resume(7) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t, 8, 0)
+			for _, i := range []int{6, 7} {
+				c.Pause(i)
+				c.Advance(30 * time.Second)
+			}
+			if c.writes == 0 {
+				t.Fatal("no list was published")
+			}
+			for _, i := range c.authors {
+				c.Kill(i)
+			}
+			comeBack(c)
+			c.Advance(15 * time.Minute)
+			c.lose(6, 7)
+			c.requireHeld(t, "n6", "n7")
+		})
 	}
 }

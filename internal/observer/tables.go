@@ -21,6 +21,7 @@ const restartGrace = time.Second
 // tables keeps the zones and weights of the members for hash rings. A node without a ring keeps no table.
 type tables struct {
 	of       map[placement.Keys]placement.Table // replaced, never changed
+	graces   map[placement.Keys]*grace          // for the keys that have a grace period
 	outdated bool
 	waits    map[member.NodeID]*wait
 	// quiet has the members whose wait has ended without an event since the last Settle.
@@ -42,15 +43,24 @@ func (o *Observer) Watch(keys placement.Keys) {
 		maps.Copy(all, t.of)
 		t.of, t.outdated = all, true
 	}
+	if keys.Grace > 0 && t.graces[keys] == nil {
+		if t.graces == nil {
+			t.graces = make(map[placement.Keys]*grace)
+		}
+		t.graces[keys] = new(grace)
+	}
 }
 
 // Tables returns the tables as of the last [Observer.Settle]. The result never changes.
 func (o *Observer) Tables() map[placement.Keys]placement.Table { return o.tables.of }
 
 func (t *tables) noteMeta(e *core.Event) {
-	for keys := range t.of {
+	for keys, table := range t.of {
 		if e.Key == keys.Zone || e.Key == keys.Weight {
 			t.outdated = true
+			if g := t.graces[keys]; g != nil {
+				g.noteMeta(keys, table, e)
+			}
 			if w := t.waits[e.ID]; w != nil {
 				w.reported = true
 			}
@@ -98,11 +108,19 @@ func (t *tables) endWaits(m *core.Machine, now time.Time) {
 	if len(t.waits) == 0 {
 		t.waits = nil // a map keeps its memory
 	}
+	for _, g := range t.graces {
+		if !g.next.IsZero() && !now.Before(g.next) {
+			t.outdated = true
+		}
+	}
 }
 
 func (t *tables) deadline() (next time.Time) {
 	for _, w := range t.waits {
 		next = earliest(next, w.grace)
+	}
+	for _, g := range t.graces {
+		next = earliest(next, g.next)
 	}
 	return next
 }
@@ -118,6 +136,9 @@ func (o *Observer) updateTables(now time.Time) {
 	for keys, before := range t.of {
 		after := t.read(o.lens.Machine, keys, before)
 		all[keys] = after
+		if keys.Grace > 0 {
+			unannounced = append(unannounced, o.applyGrace(now, keys, before, after)...)
+		}
 		for _, id := range t.quiet {
 			old, wasPlaced := before[id]
 			if values, isPlaced := after[id]; isPlaced && (!wasPlaced || values != old) {

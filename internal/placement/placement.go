@@ -4,13 +4,25 @@
 // does, and returns the same for metadata that has not arrived as for metadata that does not exist.
 package placement
 
-import "github.com/hearsay-gossip/hearsay/member"
+import (
+	"time"
 
-// Keys are the keys of the metadata that place a member on a ring.
-type Keys struct{ Zone, Weight string }
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// Keys are the keys of the metadata that place a member on a ring, together with the ring's grace period.
+type Keys struct {
+	Zone, Weight string
+	Grace        time.Duration
+}
 
 // Values are a member's values for some [Keys]. A missing key has an empty value.
-type Values struct{ Zone, Weight string }
+type Values struct {
+	Zone, Weight string
+	// Kept is set only with a grace period. The member is then on the ring even if LiveMembers lacks it, as a suspect in Epoch.
+	Kept  bool
+	Epoch member.Epoch
+}
 
 // Table has the values of the members. It lacks a member until the member's first metadata has arrived, and keeps the
 // earlier values of a member that is restarting. A table never changes.
