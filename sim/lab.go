@@ -161,7 +161,8 @@ func (l *Lab) Running() []*Node {
 
 // OnStart calls f for each node that runs, and for each that starts later, before its first event.
 // f can create the application of a node, like Config.Subscribe of the root package. If a node with a disk has
-// crashed, each handler of messages that f adds is first called with a marker for the messages that it has missed.
+// crashed, each handler of messages that f adds is first called with a marker for the messages that it has missed,
+// unless its last two runs have each ended within 15 s of receiving such a marker.
 func (l *Lab) OnStart(f func(n *Node)) {
 	l.onStart = append(l.onStart, f)
 	for _, n := range l.Running() {
@@ -186,7 +187,10 @@ func (l *Lab) Start(i int, contacts ...int) *Node {
 			}
 		}
 	}
-	n := &Node{lab: l, index: i, owesMarker: l.cluster.nodes[i].unclean}
+	n := &Node{lab: l, index: i}
+	if last := l.nodes[i]; last != nil && l.cluster.nodes[i].unclean {
+		n.marker = markerAfter(&last.marker)
+	}
 	n.placed = placement.NewHook(n, placements{n})
 	l.nodes[i], l.cluster.nodes[i].app = n, n
 	l.cluster.boot(i, contacts)
@@ -204,7 +208,7 @@ func (l *Lab) Start(i int, contacts ...int) *Node {
 	for _, f := range l.onStart { // before the join, so that the members get the node's metadata together with its record
 		f(n)
 	}
-	n.owesMarker = false
+	n.marker.isOwed = false
 	join()
 	return n
 }
@@ -217,6 +221,7 @@ func (l *Lab) Kill(i int) {
 	l.check(i)
 	if n := l.nodes[i]; n != nil && !n.closed {
 		n.closed, n.waiting, n.overdue = true, nil, nil
+		n.marker.end(l.Now())
 		l.cluster.Kill(i)
 		l.changed = true
 	}
