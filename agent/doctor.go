@@ -141,7 +141,7 @@ func Diagnose(ctx context.Context, cfg Config) (api.Diagnosis, error) {
 		return doctor.NewDiagnosis(findings, nil, []string{noTrials}), ctx.Err()
 	}
 	findings = append(findings, cannotStart(cfg.findData(operator), "Fix the file, or its permissions.")...)
-	ring, err := cfg.ringFiles().load(operator)
+	ring, err := cfg.ringFiles().Load(operator)
 	if err != nil {
 		findings, ring = append(findings, cannotStart(err, "Fix the file, or remove it.")...), operator
 	}

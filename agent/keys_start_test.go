@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/ringfiles"
 	"github.com/hearsay-gossip/hearsay/rotation"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -22,7 +23,7 @@ func TestARepairBringsBackTheKeysThatWereSavedLast(t *testing.T) {
 	_, err = a.keys.Use(t.Context(), step.Key, nil)
 	must(t, err)
 	saved := make(map[string]string)
-	for _, name := range []string{seal.RingFile, memoFile, keySinceFile} {
+	for _, name := range []string{seal.RingFile, ringfiles.MemoFile, keySinceFile} {
 		text, err := os.ReadFile(filepath.Join(cfg.DataDir, name))
 		must(t, err)
 		saved[name] = string(text)
@@ -63,6 +64,6 @@ func TestAnAgentThatWaitsForAMemberSaysSo(t *testing.T) {
 		}
 	}
 	check(true)
-	must(t, os.Remove(filepath.Join(cfg.DataDir, memoFile))) // the remedy
+	must(t, os.Remove(filepath.Join(cfg.DataDir, ringfiles.MemoFile))) // the remedy
 	check(false)
 }

@@ -32,17 +32,17 @@ func TestARingWrittenByTheAgentIsNoChangeByTheOperator(t *testing.T) {
 	if err := seal.ReplaceRing(dir, asked); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := files.changed(); err != nil || got == nil || !got.Equal(asked) {
+	if got, err := files.Changed(); err != nil || got == nil || !got.Equal(asked) {
 		t.Fatalf("changed: %v, %v", got, err)
 	}
 	both, err := old.With(seal.Key{7})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := files.save(both); err != nil {
+	if err := files.Save(both); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := files.changed(); err != nil || got != nil {
+	if got, err := files.Changed(); err != nil || got != nil {
 		t.Errorf("after a save: %v, %v; want no change", got, err)
 	}
 }

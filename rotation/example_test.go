@@ -28,16 +28,9 @@ func start(ctx context.Context, dir string, ring *seal.Ring, seeds ...string) me
 		log.Fatal(err)
 	}
 	cfg := hearsay.Local()
-	cfg.Name, cfg.Ring, cfg.Seeds = filepath.Base(dir), ring, seeds
+	cfg.Name, cfg.Seeds = filepath.Base(dir), seeds
 	cfg.Logger = slog.New(slog.DiscardHandler)
-	node, err := hearsay.Start(ctx, cfg)
-	if err != nil {
-		log.Fatal(err)
-	}
-	keyring, err := rotation.Start(ctx, node, rotation.Config{
-		Ring: ring, Logger: cfg.Logger,
-		Save: func(ring *seal.Ring) error { return seal.ReplaceRing(dir, ring) },
-	})
+	node, keyring, err := rotation.StartNode(ctx, cfg, dir)
 	if err != nil {
 		log.Fatal(err)
 	}
