@@ -100,8 +100,8 @@ func (h *realHosts) start(p *program) {
 	}
 	p.ctx = h.t.Context()
 	cfg.Subscribe = func(n *hearsay.Node) {
-		p.begin(n, func(changed func(before, after *ring.Ring)) *ring.Keeper {
-			return must(ring.Follow(p.ctx, n, ringOptions, changed))
+		p.begin(n, func(opts ring.Options, changed func(before, after *ring.Ring)) *ring.Keeper {
+			return must(ring.Follow(p.ctx, n, opts, changed))
 		})
 	}
 	must(hearsay.Start(p.ctx, cfg))

@@ -41,6 +41,8 @@ type world struct {
 	cutOff   []bool     // by host
 	sent     int
 	debts    []debt
+	requests requests
+	wasCut   bool
 
 	mu         sync.Mutex
 	broken     map[string]string // the first breach of each rule
@@ -53,7 +55,7 @@ type debt struct {
 	text    string
 	sender  *program
 	inbox   *inbox
-	markers int // that the inbox had when the message was sent
+	markers int // that the inbox had when the message was sent, including the omitted markers
 }
 
 func newWorld(s story) *world {
@@ -61,7 +63,7 @@ func newWorld(s story) *world {
 	return &world{
 		story: s, broken: map[string]string{},
 		programs: make([]*program, n), inboxes: make([]*inbox, n), crashes: make([]int, n), cutOff: make([]bool, n),
-		isLost: make([]bool, n),
+		isLost: make([]bool, n), requests: requests{calls: map[string]*call{}},
 	}
 }
 
@@ -118,6 +120,7 @@ func (w *world) play() {
 	w.wait(allAgree)
 	w.checkAgreement()
 	w.checkMessages()
+	w.checkRequests()
 	if slices.ContainsFunc(w.running(), func(p *program) bool { return len(p.LiveMembers()) != len(p.AvailableMembers()) }) {
 		w.wait(holdsEnd - allAgree)
 	}
@@ -136,7 +139,7 @@ func (w *world) do(s step) {
 		w.start(s.host)
 	case p == nil || s.verb == start:
 	case s.verb == cut || s.verb == heal:
-		w.cutOff[s.host] = s.verb == cut
+		w.cutOff[s.host], w.wasCut = s.verb == cut, true
 		w.hosts.setCut(p, s.verb == cut)
 	case deeds[s.verb] != nil:
 		deeds[s.verb](p, w.hosts.elapsed().String())
@@ -148,6 +151,7 @@ func (w *world) do(s step) {
 			w.crashes[s.host]++
 		}
 		w.hosts.stop(p, s.verb)
+		p.inbox.noteEnd(p.Now())
 	}
 	w.noteStep()
 	w.wait(s.then)
@@ -156,6 +160,9 @@ func (w *world) do(s step) {
 func (w *world) start(host int) {
 	if w.inboxes[host] == nil || w.restarts != withDisk {
 		w.inboxes[host], w.crashes[host] = &inbox{got: map[string]bool{}, last: map[hearsay.MessageID]uint64{}}, 0
+	}
+	if w.isLost[host] {
+		w.inboxes[host].noteStart()
 	}
 	w.programs[host] = &program{w: w, host: host, inbox: w.inboxes[host]}
 	w.hosts.start(w.programs[host])
@@ -222,6 +229,7 @@ func (w *world) checkPictures() {
 	w.check(func(all *differences) {
 		for _, p := range w.running() {
 			all.compare("Keeper.Ring is the ring of the present members", p, describe(p.keeper.Ring()), p.wantedRing())
+			p.compareGrace(all)
 			all.compare("AvailableMembers begins with the node itself", p, p.AvailableMembers()[0].Self, true)
 			for _, m := range p.AvailableMembers() {
 				listed, _ := p.LookupID(m.ID)
@@ -262,6 +270,7 @@ func (w *world) checkRings() {
 			flapping[m.ID] = flapping[m.ID] || m.Flapping
 		}
 	}
+	w.checkGraces(flapping)
 	var want string
 	for i, p := range w.ready() {
 		r := p.keeper.Ring()
@@ -311,7 +320,7 @@ func (w *world) owe(sender *program, text string) {
 		isMember := p != nil && p.ready.Load()
 		if isMember || (p == nil && w.restarts == withDisk) {
 			in.mu.Lock()
-			w.debts = append(w.debts, debt{text, sender, in, in.markers})
+			w.debts = append(w.debts, debt{text, sender, in, in.markers + in.omitted})
 			in.mu.Unlock()
 		}
 	}
@@ -323,12 +332,12 @@ func (w *world) checkMessages() {
 		var lacking []string
 		for _, d := range w.debts {
 			senderRuns := w.programs[d.sender.host] == d.sender
-			if d.inbox == p.inbox && senderRuns && !p.inbox.got[d.text] && p.inbox.markers == d.markers {
+			if d.inbox == p.inbox && senderRuns && !p.inbox.got[d.text] && p.inbox.markers+p.inbox.omitted == d.markers {
 				lacking = append(lacking, d.text)
 			}
 		}
 		if len(lacking) > p.inbox.missed {
-			p.breach("a node gets each message, or a marker", "it lacks", lacking, "and was told of", p.inbox.missed)
+			p.breach("a node gets each message or a marker, unless its last two runs each ended within 15 s of a marker", "it lacks", lacking, "and was told of", p.inbox.missed)
 		}
 		if p.inbox.markers > w.crashes[p.host] {
 			p.breach("only a crash causes a marker without an origin", p.inbox.markers, "markers after", w.crashes[p.host], "crashes")

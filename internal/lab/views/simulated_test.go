@@ -71,8 +71,8 @@ func (h *simulatedHosts) onStart(n *sim.Node) {
 			h.t.Fatal(err)
 		}
 	}
-	p.begin(n, func(changed func(before, after *ring.Ring)) *ring.Keeper {
-		return must(ring.Of(p.ctx, n, ringOptions, changed))
+	p.begin(n, func(opts ring.Options, changed func(before, after *ring.Ring)) *ring.Keeper {
+		return must(ring.Of(p.ctx, n, opts, changed))
 	})
 	if len(h.w.running()) == 1 { // a lab gives each node seeds, but the first node of a cluster has none
 		n.OnLoading(false, nil, func(error) {})

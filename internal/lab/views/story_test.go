@@ -53,9 +53,10 @@ type story struct {
 	seed     uint64
 	hosts    int
 	restarts restart
-	slow     bool // handlers stall now and then
-	far      bool // a round trip takes 40 ms, and 5 % of the datagrams are lost
-	bulky    bool // the metadata does not fit into a datagram
+	slow     bool          // handlers stall now and then
+	far      bool          // a round trip takes 40 ms, and 5 % of the datagrams are lost
+	bulky    bool          // the metadata does not fit into a datagram
+	grace    time.Duration // of a second ring
 	steps    []step
 }
 
@@ -86,7 +87,7 @@ const (
 
 func (s story) String() string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "-first %d: %d hosts, restarts %s, slow %t, far %t, bulky %t:", s.seed, s.hosts, s.restarts, s.slow, s.far, s.bulky)
+	fmt.Fprintf(&text, "-first %d: %d hosts, restarts %s, slow %t, far %t, bulky %t, grace %v:", s.seed, s.hosts, s.restarts, s.slow, s.far, s.bulky, s.grace)
 	for _, st := range s.steps {
 		fmt.Fprintf(&text, " %s n%d, wait %v;", st.verb, st.host, st.then)
 	}
@@ -99,13 +100,14 @@ func draw(seed uint64) story {
 	r := rand.New(rand.NewPCG(seed, 0))
 	s := story{seed: seed, hosts: 2 + r.IntN(7), restarts: pick(r, withDisk, sameName, newName)}
 	s.slow, s.far, s.bulky = r.IntN(3) == 0, r.IntN(3) == 0, r.IntN(3) == 0
+	s.grace = pick(r, 0, 20*time.Second, 100*time.Second, 5*time.Minute)
 	pause := func() time.Duration {
 		return time.Duration(pick(r, 0, 50, 1000, 3000, 5000, 12_000, 20_000, 45_000, 90_000)) * time.Millisecond
 	}
-	names := slices.Sorted(maps.Keys(deeds))
+	names := append(slices.Sorted(maps.Keys(deeds)), "request", "request") // a request matters most just before a fault
 	for range 1 + r.IntN(5) {
 		verbs := pick(r, []string{leave, start}, []string{closing, start}, []string{kill, start}, []string{powerOff, start},
-			[]string{powerOff, start}, []string{cut, heal}, []string{cut, heal})
+			[]string{powerOff, start}, []string{cut, heal}, []string{cut, heal}, []string{kill, start, kill, start, kill, start})
 		if verbs[1] == start && r.IntN(3) == 0 {
 			verbs = verbs[:1] // the hosts stay away
 		}
@@ -141,6 +143,7 @@ func shorten(t *testing.T, play player, s story, rule, breach string) (story, st
 	try(func(s *story) { s.slow = false })
 	try(func(s *story) { s.far = false })
 	try(func(s *story) { s.bulky = false })
+	try(func(s *story) { s.grace = 0 })
 	for i := len(s.steps) - 1; i >= 0; i-- {
 		try(func(s *story) { s.steps = slices.Delete(slices.Clone(s.steps), i, i+1) })
 	}

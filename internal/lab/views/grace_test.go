@@ -1,0 +1,86 @@
+package views
+
+import (
+	"slices"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/ring"
+)
+
+// followGrace keeps a second ring, which has the story's grace period, and checks each of its changes.
+func (p *program) followGrace(follow follower) {
+	if p.w.grace == 0 {
+		return
+	}
+	dropped := map[member.NodeID]hearsay.Member{}
+	p.graced = follow(ring.Options{Tokens: ringOptions.Tokens, Grace: p.w.grace}, func(before, after *ring.Ring) {
+		for _, was := range before.Members() {
+			m, known := p.LookupID(was.ID)
+			is, stays := after.Member(was.ID)
+			switch {
+			case !known:
+			case !stays && (p.isInGrace(&m) || (m.Live() && !m.Flapping)) && was.Weight != ring.WeightNormal:
+				p.breach("a member keeps its keys during its grace period", m.Name, "is", m.State, "for", p.Now().Sub(m.Since))
+			case !stays:
+				dropped[m.ID] = m
+			case is.Zone != was.Zone && was.Zone != "":
+				p.breach("a member keeps its zone during its grace period", m.Name, "is in", is.Zone)
+			}
+		}
+		for id, was := range dropped {
+			m, _ := p.LookupID(id)
+			if _, isBack := after.Member(id); isBack {
+				delete(dropped, id)
+				if !m.Live() && m.Epoch == was.Epoch && m.Incarnation == was.Incarnation {
+					p.breach("a grace period puts no member back", m.Name, "is", m.State)
+				}
+			}
+		}
+	})
+}
+
+func (p *program) isInGrace(m *hearsay.Member) bool {
+	return !m.Live() && m.Standing != member.Replaced && p.Now().Sub(m.Since) < p.w.grace
+}
+
+// compareGrace checks that the grace period only adds members to the plain ring, and only for its time.
+func (p *program) compareGrace(all *differences) {
+	if p.graced == nil {
+		return
+	}
+	plain := p.keeper.Ring()
+	listed := slices.DeleteFunc(slices.Clone(p.graced.Ring().Members()), func(on ring.Member) bool {
+		_, isListed := plain.Member(on.ID)
+		m, _ := p.LookupID(on.ID)
+		return !isListed && on.State == member.Suspect && (m.Abandoned || p.isInGrace(&m))
+	})
+	all.compare("a grace period adds only suspects that have just gone", p, describe(plain.With(listed)), describe(plain))
+}
+
+// checkGraces checks that all nodes keep the same members, with the exceptions of package ring.
+func (w *world) checkGraces(flapping map[member.NodeID]bool) {
+	if w.grace == 0 {
+		return
+	}
+	disputed := func(on ring.Member) bool {
+		return flapping[on.ID] || slices.ContainsFunc(w.ready(), func(p *program) bool {
+			m, _ := p.LookupID(on.ID)
+			placed, _ := p.graced.Ring().Member(on.ID)
+			sinceEnd := p.Now().Sub(m.Since) - w.grace
+			hasJustEnded := sinceEnd >= 0 && sinceEnd < ringsAgree
+			lacksMetadata := m.State == member.Left && placed.Weight == ring.WeightNormal
+			return !m.Live() && (hasJustEnded || lacksMetadata || (w.wasCut && sinceEnd < 0))
+		})
+	}
+	var want string
+	for i, p := range w.ready() {
+		r := p.graced.Ring()
+		got := describe(r.With(slices.DeleteFunc(slices.Clone(r.Members()), disputed)))
+		if i == 0 {
+			want = got
+		} else if got != want {
+			p.breach("all nodes have one ring during a grace period", got, "want", want)
+		}
+	}
+}
