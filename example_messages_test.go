@@ -130,7 +130,7 @@ func ExampleNode_Send() {
 	// Output: shard 7 is busy
 }
 
-// A filter with one name makes a query a request to that member alone.
+// Bob asks all members for their version, and takes the first answer.
 func ExampleNode_Query() {
 	ctx := context.Background()
 	alice, err := hearsay.Start(ctx, hearsay.Config{Name: "alice", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev")})
@@ -153,7 +153,7 @@ func ExampleNode_Query() {
 	if err := bob.WaitReady(ctx); err != nil {
 		log.Fatal(err)
 	}
-	answers, err := bob.Query(ctx, hearsay.Query{Topic: "version", Filter: hearsay.Filter{Names: []string{"alice"}}})
+	answers, err := bob.Query(ctx, hearsay.Query{Topic: "version"})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -166,8 +166,8 @@ func ExampleNode_Query() {
 }
 
 // Bob hands a value over to Alice, and deletes his copy only when her handler has confirmed that it has stored the
-// value. Without an answer he cannot know the outcome, so he keeps his copy and can try again.
-func ExampleNode_Query_handOver() {
+// value. After an error he may not know the outcome, so he keeps his copy and can try again.
+func ExampleNode_Request() {
 	ctx := context.Background()
 	alice, err := hearsay.Start(ctx, hearsay.Config{Name: "alice", Bind: "127.0.0.1:0", Ring: seal.DevRing("dev")})
 	if err != nil {
@@ -178,7 +178,7 @@ func ExampleNode_Query_handOver() {
 	alice.HandleQueries(ctx, "store", func(_ context.Context, q hearsay.Question) ([]byte, error) {
 		key, value, _ := strings.Cut(string(q.Payload), "=")
 		stored.Store(key, value) // a repeated request does no harm
-		return []byte("ok"), nil
+		return nil, nil
 	})
 
 	bob, err := hearsay.Start(ctx, hearsay.Config{
@@ -193,18 +193,9 @@ func ExampleNode_Query_handOver() {
 		log.Fatal(err)
 	}
 	carts := map[string]string{"cart-17": "3 apples"}
-	answers, err := bob.Query(ctx, hearsay.Query{
-		Topic: "store", Payload: []byte("cart-17=" + carts["cart-17"]), Filter: hearsay.Filter{Names: []string{"alice"}},
-	})
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer answers.Close()
-	for answer := range answers.All() { // ends at the timeout if Alice does not answer
-		if string(answer.Payload) == "ok" {
-			delete(carts, "cart-17")
-			break
-		}
+	owner, _ := bob.Lookup("alice")
+	if _, err := bob.Request(ctx, owner.ID, "store", []byte("cart-17="+carts["cart-17"])); err == nil {
+		delete(carts, "cart-17")
 	}
 	value, _ := stored.Load("cart-17")
 	fmt.Println("alice has", value, "and bob has", len(carts), "carts")

@@ -4,19 +4,22 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// Topics. Queries and messages have separate ones.
+// Topics. Requests and messages have separate ones.
 const (
-	blockTopic = "block" // a message is a block; a query is for the block of a hash
-	tipTopic   = "tip"   // a query is for the hash of the last block
+	blockTopic = "block" // a message is a block; a request is for the block of a hash
+	tipTopic   = "tip"   // a request is for the hash of the last block
 )
 
-// askTimeout is how long one member is waited for before another is asked.
-const askTimeout = 2 * time.Second
+// Node is a real or a simulated node.
+type Node interface {
+	hearsay.AnyNode
+	RequestFunc(ctx context.Context, to member.NodeID, topic string, payload []byte, done func([]byte, error))
+}
 
 // others returns the names of the other members that can take a request.
 func others(node hearsay.AnyNode) (names []string) {
@@ -28,23 +31,17 @@ func others(node hearsay.AnyNode) (names []string) {
 	return names
 }
 
-// askOne puts a question to one member, and calls done once: with the answer, or with nil if there was
-// none in askTimeout.
-func askOne(ctx context.Context, node hearsay.AnyNode, name, topic string, question []byte, done func(answer []byte)) {
-	var once sync.Once
-	answered := func(a hearsay.Answer) { once.Do(func() { done(a.Payload) }) }
-	ended := func() { answered(hearsay.Answer{}) }
-	q := hearsay.Query{Topic: topic, Payload: question, Filter: hearsay.Filter{Names: []string{name}}, Timeout: askTimeout}
-	if node.Ask(ctx, q, answered, ended) != nil {
-		ended()
-	}
+// askOne sends a request to one member, and calls done with the answer, or with nil if the request has failed.
+func askOne(ctx context.Context, node Node, name, topic string, question []byte, done func(answer []byte)) {
+	m, _ := node.Lookup(name)
+	node.RequestFunc(ctx, m.ID, topic, question, func(answer []byte, _ error) { done(answer) })
 }
 
 // Peer keeps the chain of one node up to date: blocks come as messages, and what
 // is missing is asked for.
 type Peer struct {
 	ctx   context.Context
-	node  hearsay.AnyNode // a real node, or one of the simulator
+	node  Node
 	chain *Chain
 	draw  func(n int) int // a random number below n
 	news  func(Block)     // called with each block that becomes part of the chain
@@ -55,7 +52,7 @@ type Peer struct {
 }
 
 // NewPeer joins a node in keeping the chain until ctx ends.
-func NewPeer(ctx context.Context, node hearsay.AnyNode, draw func(n int) int, news func(Block)) *Peer {
+func NewPeer(ctx context.Context, node Node, draw func(n int) int, news func(Block)) *Peer {
 	p := &Peer{ctx: ctx, node: node, chain: NewChain(), draw: draw, news: news, asking: make(map[Hash]bool)}
 	node.Handle(ctx, blockTopic, func(_ context.Context, m hearsay.Message) { p.receive(&m) })
 	node.HandleQueries(ctx, blockTopic, func(_ context.Context, q hearsay.Question) ([]byte, error) {
@@ -64,7 +61,7 @@ func NewPeer(ctx context.Context, node hearsay.AnyNode, draw func(n int) int, ne
 				return b.encoded, nil
 			}
 		}
-		return nil, nil // an empty answer: do not wait for me
+		return nil, nil // this node lacks the block
 	})
 	node.HandleQueries(ctx, tipTopic, func(context.Context, hearsay.Question) ([]byte, error) {
 		tip := p.chain.Tip().Hash

@@ -19,6 +19,9 @@
 //     current homes have it.
 //   - Read repair: a read that finds an outdated replica updates that replica.
 //
+// The nodes talk to each other over HTTP, as a database with its own protocol would. A new program can hand its
+// data over with hearsay.Node.Request instead, and can avoid moving it during a restart with ring.Options.Grace.
+//
 // # What is promised
 //
 // An acknowledged write survives the loss of one replica, provided that no second replica is lost before the cache
