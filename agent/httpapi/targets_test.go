@@ -108,6 +108,9 @@ func TestTargetsAreNotChosenFromAnIncompleteList(t *testing.T) {
 			}
 			expect(c.catalog, byCatalog)
 			expect(c.members, byMembers)
+			if c.members == "refused" {
+				expect("warned", []string{send + id[:8]})
+			}
 			expect("sent", byReceivers)
 		}
 	})
