@@ -170,11 +170,11 @@ func (c *kvDeleteCmd) mistakenFolder(t *terminal) string {
 	brief := c.connection
 	brief.Timeout = min(c.Timeout, folderWait)
 	isMistaken, _ := ask(quietly(t), &brief, func(ctx context.Context, cl *client.Client) (bool, error) {
-		if below, err := cl.Keys(ctx, folder); len(below) == 0 {
-			return false, err
+		if _, err := cl.Pair(ctx, c.Key); client.ReasonOf(err) != api.ReasonUnknownKey { // first, because the list may be long
+			return false, nil
 		}
-		_, err := cl.Pair(ctx, c.Key)
-		return client.ReasonOf(err) == api.ReasonUnknownKey, nil
+		below, err := cl.Keys(ctx, folder)
+		return len(below) > 0, err
 	})
 	if !isMistaken {
 		return ""
