@@ -70,7 +70,7 @@ func (w *world) checkGraces(flapping map[member.NodeID]bool) {
 			sinceEnd := p.Now().Sub(m.Since) - w.grace
 			hasJustEnded := sinceEnd >= 0 && sinceEnd < ringsAgree
 			lacksMetadata := m.State == member.Left && placed.Weight == ring.WeightNormal
-			return !m.Live() && (hasJustEnded || lacksMetadata || (w.wasCut && sinceEnd < 0))
+			return !m.Live() && (hasJustEnded || lacksMetadata || (sinceEnd < 0 && w.wentInCut[on.ID]))
 		})
 	}
 	var want string

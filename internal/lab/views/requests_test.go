@@ -75,10 +75,11 @@ func (p *program) request(to member.NodeID, outcome string) *call {
 
 // checkRequests lets the running nodes ask each other, and then checks all calls of the story.
 func (w *world) checkRequests() {
-	var last []*call
+	last := map[*call]error{} // with the results that they must have
 	for _, from := range w.ready() {
 		for _, to := range w.ready() {
-			last = append(last, from.request(to.Self().ID, "works"))
+			last[from.request(to.Self().ID, "works")] = nil
+			last[from.request(to.Self().ID, "fails")] = hearsay.ErrHandlerFailed
 		}
 	}
 	w.hosts.pass(hearsay.QueryTimeout + time.Second)
@@ -86,13 +87,16 @@ func (w *world) checkRequests() {
 	defer w.requests.mu.Unlock()
 	for text, c := range w.requests.calls {
 		is := func(target error) bool { return errors.Is(c.err, target) }
+		want, isLast := last[c]
 		least, most := 0, 1
 		switch {
 		case !c.ended && w.programs[c.caller.host] == c.caller:
 			c.caller.breach("a request ends once, and by its deadline", text, "has not ended")
-		case c.err != nil && slices.Contains(last, c):
+		case isLast && !is(want):
 			c.caller.breach("members of a healthy cluster answer requests", text, c.err)
 		case !c.ended:
+		case is(hearsay.ErrOldMember) || is(hearsay.ErrHandlerBusy) || is(hearsay.ErrNoHandler):
+			c.caller.breach("a member with a free handler takes requests", text, c.err)
 		case c.err == nil || is(hearsay.ErrHandlerFailed):
 			least = 1
 		case !slices.ContainsFunc([]error{hearsay.ErrGone, hearsay.ErrRefused, hearsay.ErrClosed, context.DeadlineExceeded}, is):

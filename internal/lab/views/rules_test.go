@@ -42,7 +42,8 @@ type world struct {
 	sent     int
 	debts    []debt
 	requests requests
-	wasCut   bool
+	// wentInCut says for each member whether its last run ended while some hosts were cut off.
+	wentInCut map[member.NodeID]bool
 
 	mu         sync.Mutex
 	broken     map[string]string // the first breach of each rule
@@ -63,7 +64,7 @@ func newWorld(s story) *world {
 	return &world{
 		story: s, broken: map[string]string{},
 		programs: make([]*program, n), inboxes: make([]*inbox, n), crashes: make([]int, n), cutOff: make([]bool, n),
-		isLost: make([]bool, n), requests: requests{calls: map[string]*call{}},
+		isLost: make([]bool, n), requests: requests{calls: map[string]*call{}}, wentInCut: map[member.NodeID]bool{},
 	}
 }
 
@@ -139,13 +140,15 @@ func (w *world) do(s step) {
 		w.start(s.host)
 	case p == nil || s.verb == start:
 	case s.verb == cut || s.verb == heal:
-		w.cutOff[s.host], w.wasCut = s.verb == cut, true
+		w.cutOff[s.host] = s.verb == cut
 		w.hosts.setCut(p, s.verb == cut)
 	case deeds[s.verb] != nil:
 		deeds[s.verb](p, w.hosts.elapsed().String())
 	default:
+		w.wentInCut[p.Self().ID] = slices.Contains(w.cutOff, true)
 		w.programs[s.host], w.cutOff[s.host] = nil, false
-		isStillLost := w.isLost[s.host] && !p.ready.Load() // it may not have met a member since its crash
+		hasMetMember := p.ready.Load() && p.sawJoin.Load() // the last node of a cluster is ready by itself
+		isStillLost := w.isLost[s.host] && !hasMetMember
 		w.isLost[s.host] = s.verb == kill || s.verb == powerOff || isStillLost
 		if w.isLost[s.host] {
 			w.crashes[s.host]++
