@@ -120,6 +120,29 @@ func TestTheReceiptOfAMarkerIsRecordedBeforeTheProgramCanExit(t *testing.T) {
 	}
 }
 
+func TestAMarkerThatStaysInAChannelIsPassedOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, dir := newVirtual(t), t.TempDir()
+		for run := range 4 {
+			var messages <-chan Message
+			n := v.start(1, func(c *Config) {
+				c.DataDir, c.Epoch = dir, 0
+				c.Subscribe = func(n *Node) { messages = n.MessageChannel(t.Context()) }
+			})
+			time.Sleep(time.Minute)
+			dir = crashImage(t, dir)
+			if run == 3 {
+				select {
+				case <-messages:
+				default:
+					t.Error("no run has read the marker, and the last run has none")
+				}
+			}
+			closeNode(t, n)
+		}
+	})
+}
+
 func TestASimulatedMarkerDoesNotRenewItself(t *testing.T) {
 	for ends, want := range crashLoops {
 		lab, got, received := sim.New(t, sim.Options{Nodes: 2, Seed: 1, KeepDisk: true}), "", false
