@@ -16,7 +16,6 @@ import (
 // Node is a real or a simulated node.
 type Node interface {
 	hearsay.AnyNode
-	Freshness() hearsay.Freshness
 	RequestFunc(ctx context.Context, to member.NodeID, topic string, payload []byte, done func([]byte, error))
 }
 
@@ -95,9 +94,6 @@ func (c *Cron) runDue(ctx context.Context) {
 		return
 	}
 	defer c.node.After(tick, func() { c.runDue(ctx) })
-	if c.node.Freshness().Cause != "" { // as on the smaller side of a partition, whose jobs the larger side takes
-		return
-	}
 	for job, err := range c.periods.All() {
 		if owner, _ := c.owner(job.Key); err != nil || owner != c.node.Self().ID {
 			continue

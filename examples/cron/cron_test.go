@@ -47,36 +47,40 @@ func (w *world) startWhenReady(n *sim.Node) {
 	w.crons[n.Index()] = cron
 }
 
-// requireOnce gives the cluster time to settle, and then checks that each job runs once in each of five periods.
-func (w *world) requireOnce(when string, settle time.Duration) {
+// requireRuns gives the cluster time to settle, and then checks how often each job runs in each of five periods.
+func (w *world) requireRuns(want int, when string, settle time.Duration) {
 	w.t.Helper()
 	w.Advance(settle)
 	first := sim.Birth().Add(w.Now()).Unix() + 1
 	w.Advance(7 * time.Second)
 	for second := first; second < first+5; second++ {
 		for job := range jobs {
-			if runs := w.runs[fmt.Sprint(fmt.Sprint("job", job), second)]; runs != 1 {
+			if runs := w.runs[fmt.Sprint(fmt.Sprint("job", job), second)]; runs != want {
 				w.t.Fatalf("%s, job %d ran %d times in a period", when, job, runs)
 			}
 		}
 	}
 }
 
-func TestEachJobRunsOnceThroughFailures(t *testing.T) {
+func TestJobsKeepRunningThroughFailures(t *testing.T) {
 	w := newWorld(t)
-	w.requireOnce("at first", 0)
+	w.requireRuns(1, "at first", 0)
 	_ = w.Node(1).Shutdown(t.Context())
-	w.requireOnce("after a graceful stop", time.Second)
+	w.requireRuns(1, "after a graceful stop", time.Second)
 	w.Restart(1)
-	w.requireOnce("after a restart", time.Second)
+	w.requireRuns(1, "after a restart", time.Second)
 	w.Kill(2)
-	w.requireOnce("after a crash", 10*time.Second)
+	w.requireRuns(1, "after a crash", 10*time.Second)
 	w.Restart(2)
-	w.requireOnce("after its restart", time.Second)
+	w.requireRuns(1, "after its restart", time.Second)
 	w.Cut(sim.Span(0, 3), sim.Span(3, nodes))
-	w.requireOnce("during a partition", 30*time.Second)
+	w.requireRuns(2, "during a partition", 30*time.Second)
 	w.Heal()
-	w.requireOnce("after the partition", 45*time.Second)
+	w.requireRuns(1, "after the partition", 45*time.Second)
+	for i := 1; i < nodes; i++ {
+		w.Kill(i)
+	}
+	w.requireRuns(1, "on the last node", 2*time.Minute)
 }
 
 func TestJobsSurviveARestartOfAllNodes(t *testing.T) {
@@ -87,7 +91,7 @@ func TestJobsSurviveARestartOfAllNodes(t *testing.T) {
 	for i := range nodes {
 		w.Restart(i)
 	}
-	w.requireOnce("after the restart", 5*time.Second)
+	w.requireRuns(1, "after the restart", 5*time.Second)
 }
 
 func TestTheOwnerRunsAJobOnRequest(t *testing.T) {

@@ -6,8 +6,8 @@
 //	go run ./examples/cron -name a -bind 127.0.0.1:7001
 //	go run ./examples/cron -name b -bind 127.0.0.1:7002 -join 127.0.0.1:7001
 //
-// A job runs once in each period while the cluster is stable. For some seconds after a crash or at the start of a partition,
-// a job can run twice or not at all, because gossip cannot make the members agree on one owner.
+// A job runs once in each period while the cluster is stable. Gossip cannot make the members agree on one owner, so a job
+// can run twice or not at all until a crash is detected. During a partition, a job runs on each side.
 package main
 
 import (
