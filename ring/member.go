@@ -80,7 +80,9 @@ type Options struct {
 	// is already off the ring.
 	//
 	// Only [Follow] and [Of] support Grace, and only for a real or simulated node itself, not for a type that wraps a node.
-	// The package documentation says when nodes disagree during a grace period.
+	//
+	// A node that starts after a member has left cannot know that member's zone and weight, not even a weight of 0, and so
+	// disagrees with the others until the period ends. The package documentation has the details.
 	Grace time.Duration
 }
 

@@ -27,7 +27,7 @@ type program struct {
 	index   int
 	keyDir  string
 	dataDir string
-	// secret, if set, replaces the file in keyDir before each start. Permissions would not stop a test that runs as root.
+	// secret, if set, makes keyDir read-only. That does not stop root, so the file is also reset before each start.
 	secret *seal.Ring
 
 	node    *hearsay.Node
@@ -60,7 +60,8 @@ func (p *program) check(err error) {
 func (p *program) start() {
 	p.t.Helper()
 	if p.secret != nil {
-		p.check(seal.ReplaceRing(p.keyDir, p.secret))
+		p.check(errors.Join(os.Chmod(p.keyDir, 0o700), seal.ReplaceRing(p.keyDir, p.secret), os.Chmod(p.keyDir, 0o500)))
+		p.t.Cleanup(func() { p.check(os.Chmod(p.keyDir, 0o700)) })
 	}
 	place, err := p.network.Listen(addrOf(p.index))
 	p.check(err)
