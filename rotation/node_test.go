@@ -149,6 +149,9 @@ func TestAStartedNodeReturnsAfterARotationAndAnExpulsion(t *testing.T) {
 			if err := away.node.Err(); !errors.Is(err, ErrRestart) {
 				t.Fatalf("the node that was away has the error %v", err)
 			}
+			if err := away.node.WaitReady(ctx); err != nil && !errors.Is(err, ErrRestart) {
+				t.Errorf("WaitReady hides the cause: %v", err)
+			}
 			away.check(away.node.Close())
 			for range 2 { // the second start must not give up the data again
 				away.start()

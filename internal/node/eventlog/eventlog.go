@@ -55,7 +55,9 @@ func (l *Log) Event(e *view.Event) {
 	case view.MetaOverdue:
 		l.Warn("metadata of a member does not arrive", peer, id)
 	case view.MetaCurrent:
-		l.Info("metadata of a member is no longer overdue", peer, id)
+		if e.Member.Live() { // otherwise the event is about a grace period
+			l.Info("metadata of a member is no longer overdue", peer, id)
+		}
 	case view.Left:
 		l.Info("member left", peer, id, "reason", e.Reason)
 	case view.Forgotten:
