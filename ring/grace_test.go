@@ -197,6 +197,21 @@ func TestALateGoodbyeDoesNotBringAMemberBack(t *testing.T) {
 	l.requirePlace(5, "off", 0)
 }
 
+func TestAFlappingMemberGetsNoGrace(t *testing.T) {
+	l := newGraceLab(t, 6, ring.Options{})
+	isFlapping := func() bool { m, _ := l.Node(0).LookupID(l.Node(5).ID()); return m.Flapping }
+	for tries := 0; !isFlapping() && tries < 10; tries++ {
+		l.Pause(5)
+		l.Advance(15 * time.Second)
+		l.Resume(5)
+		l.Advance(5 * time.Second)
+	}
+	l.requirePlace(5, "off", 0)
+	l.leave(5)
+	l.Advance(time.Second)
+	l.requirePlace(5, "off", 0)
+}
+
 func TestGraceNeedsANodeItself(t *testing.T) {
 	node, opts := sim.New(t, sim.Options{Nodes: 1, Seed: 1}).Node(0), ring.Options{Grace: grace}
 	_, plain := ring.New(opts, nil)
