@@ -201,10 +201,10 @@ func TestAFlappingMemberGetsNoGrace(t *testing.T) {
 	l := newGraceLab(t, 6, ring.Options{})
 	isFlapping := func() bool { m, _ := l.Node(0).LookupID(l.Node(5).ID()); return m.Flapping }
 	for tries := 0; !isFlapping() && tries < 10; tries++ {
-		l.Pause(5)
+		l.Cut([]int{5}, sim.Span(0, 5))
 		l.Advance(15 * time.Second)
-		l.Resume(5)
-		l.Advance(5 * time.Second)
+		l.Heal()
+		l.Advance(10 * time.Second)
 	}
 	l.requirePlace(5, "off", 0)
 	l.leave(5)

@@ -40,8 +40,8 @@ func (g *grace) noteMeta(keys placement.Keys, before placement.Table, e *core.Ev
 	g.written[e.ID] = values
 }
 
-// applyGrace marks the members of a new table that the ring keeps, and adds those that have left. It returns the gone members
-// that enter or leave the ring with this table.
+// applyGrace marks the members of a new table that the ring keeps, and adds those that have left. It returns the members
+// that enter or leave the ring without an event of their own.
 func (o *Observer) applyGrace(now time.Time, keys placement.Keys, before, table placement.Table) (changed []member.NodeID) {
 	g := o.tables.graces[keys]
 	off, next := make(map[member.NodeID]bool), time.Time{}
@@ -55,8 +55,8 @@ func (o *Observer) applyGrace(now time.Time, keys placement.Keys, before, table 
 			}
 		}
 		kept = kept && !v.Flapping
+		wasKept := before[v.ID].Kept
 		if v.Claim.State.Gone() {
-			wasKept := before[v.ID].Kept
 			if !wasKept && !g.off[v.ID] && !o.loaded { // the metadata of a dead member, or its successor, may still arrive
 				continue
 			}
@@ -65,9 +65,10 @@ func (o *Observer) applyGrace(now time.Time, keys placement.Keys, before, table 
 			if kept {
 				next = earliest(next, end)
 			}
-			if kept != wasKept && before != nil {
-				changed = append(changed, v.ID)
-			}
+		}
+		isAnnounced := kept && !v.Claim.State.Gone() // by its join or its return
+		if kept != wasKept && !isAnnounced && before != nil {
+			changed = append(changed, v.ID)
 		}
 		if kept {
 			table[v.ID] = placement.Values{Zone: values.Zone, Weight: values.Weight, Kept: true, Epoch: v.Claim.Epoch}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -57,7 +58,13 @@ func TestARealMemberKeepsItsPlaceDuringItsGracePeriod(t *testing.T) {
 			expect("within the grace period", 59*time.Second, 0)
 			expect("after the grace period", 2*time.Second, 1)
 
+			// After a burst of changes, the weight and the goodbye arrive between two snapshots of the members.
+			for i := range 10 {
+				_ = nodes[0].SetMeta(ctx, "weight", fmt.Appendf(nil, "%0*d", 4+i, 200))
+				synctest.Wait()
+			}
 			_ = nodes[3].SetMeta(ctx, "weight", []byte("0"))
+			time.Sleep(4 * time.Millisecond)
 			_ = nodes[3].Shutdown(ctx)
 			expect("a drained member", time.Second, 2)
 

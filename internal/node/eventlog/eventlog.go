@@ -55,7 +55,7 @@ func (l *Log) Event(e *view.Event) {
 	case view.MetaOverdue:
 		l.Warn("metadata of a member does not arrive", peer, id)
 	case view.MetaCurrent:
-		if e.Member.Live() { // otherwise the event is about a grace period
+		if e.Member.Live() && !e.Member.Flapping { // otherwise the event is about a grace period
 			l.Info("metadata of a member is no longer overdue", peer, id)
 		}
 	case view.Left:
