@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -155,5 +157,72 @@ func TestARestartedCallerTakesNoReplyOfItsEarlierRun(t *testing.T) {
 	}
 	if got != "second" {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestOnlyItsOwnMemberEndsARequest(t *testing.T) {
+	lab, ctx := New(t, Options{Nodes: 5, Seed: 1, KeepDisk: true}), t.Context()
+	results := make([]string, 5)
+	for i := 1; i < 5; i++ {
+		lab.Node(i).Questions()
+		lab.Node(0).RequestFunc(ctx, lab.Node(i).ID(), "job", nil, func(_ []byte, err error) { results[i] = fmt.Sprint(errors.Unwrap(err)) })
+	}
+	lab.Advance(100 * time.Millisecond)
+	_ = lab.Node(1).Shutdown(ctx)
+	lab.Restart(2)
+	lab.Advance(time.Second)
+	if err := lab.Node(3).Answer(ctx, lab.Node(3).Questions()[0], nil); err != nil {
+		t.Error(err)
+	}
+	lab.Advance(3 * time.Second)
+	lab.SetNetwork(Network{Latency: 2 * time.Second}) // the last reply comes too late
+	if err := lab.Node(4).Answer(ctx, lab.Node(4).Questions()[0], nil); err != nil {
+		t.Error(err)
+	}
+	lab.Advance(10 * time.Second)
+	want := []string{"", ErrGone.Error(), ErrGone.Error() + ": it has restarted", "<nil>", context.DeadlineExceeded.Error()}
+	if !slices.Equal(results, want) {
+		t.Errorf("got %q, want %q", results, want)
+	}
+}
+
+func TestNothingIsRepeatedAfterTheDeadlineOfARequest(t *testing.T) {
+	lab, ctx := New(t, Options{Nodes: 2, Seed: 1}), t.Context()
+	from, to, runs := lab.Node(0), lab.Node(1), 0
+	to.HandleQueries(ctx, "job", func(context.Context, Question) ([]byte, error) {
+		runs++
+		lab.Cut([]int{0}, []int{1})
+		return nil, nil
+	})
+	for range 2 { // first the reply is lost, and then the request
+		if _, err := from.Request(ctx, to.ID(), "job", nil); !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
+	}
+	to.flushRequests() // a real node does that in each batch
+	if left := to.requests().Len() + to.requests().Queue.Len() + from.requests().Queue.Len(); left > 0 {
+		t.Errorf("%d entries remain", left)
+	}
+	lab.Heal()
+	if lab.Advance(time.Minute); runs != 1 {
+		t.Errorf("the handler ran %d times", runs)
+	}
+}
+
+func TestACallerThatTakesNoRepliesIsRefused(t *testing.T) {
+	testsize.Medium(t)
+	lab, ctx := New(t, Options{Nodes: 3, Seed: 1}), t.Context()
+	to, runs, large := lab.Node(0), 0, make([]byte, 1_000_000)
+	to.HandleQueries(ctx, "dump", func(context.Context, Question) ([]byte, error) { runs++; return large, nil })
+	lab.CutOneWay([]int{0}, []int{1})
+	for range 100 {
+		lab.Node(1).RequestFunc(ctx, to.ID(), "dump", nil, nil)
+		lab.Advance(time.Millisecond)
+	}
+	if runs < 60 || runs > 70 {
+		t.Errorf("%d MB of replies wait for one member, want about 64 MiB", runs)
+	}
+	if answer, err := lab.Node(2).Request(ctx, to.ID(), "dump", nil); len(answer) != len(large) {
+		t.Errorf("another member got %d bytes, %v", len(answer), err)
 	}
 }
