@@ -16,7 +16,7 @@
 //
 // # What the table does not detect
 //
-//   - An increase that stays within the limit or affects few seeds, and the loss of an improvement since the last release.
+//   - An increase that stays within the limit or affects few seeds, and the loss of an improvement whose rows were not lowered.
 //   - A wrong result that a cell's first three runs miss, or that occurs in fewer than four of its 15 runs.
 //   - Costs with more than 120 nodes or mixed releases, and those of operations, zones and tcp outside their few small cells.
 //   - CPU time, allocations, peak heap size, and the size and duration of disk writes.

@@ -85,7 +85,8 @@ func (t *table) parseFigure(row, reason string) error {
 
 func (t *table) write() error { return os.WriteFile(figuresFile, t.format(), 0o644) }
 
-const figuresHeader = `# The figures of the last release. A row that ends with a reason has a higher cost that was accepted since then.
+const figuresHeader = `# The figures of the last release, or lower ones that were reached since then.
+# A row that ends with a reason has a higher cost that was accepted since then.
 # Written by tools/costs; see CONTRIBUTING.md. Columns: cell, figure, median, high.
 `
 
