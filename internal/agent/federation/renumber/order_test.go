@@ -24,7 +24,7 @@ func inOrder(pairs []api.KVPair) bool {
 	return true
 }
 
-// Clients read all keys, some keys and single keys at two agents, which forget requests and restart.
+// Clients read all keys, some keys and single keys at two agents, which forget requests, restart and change gateways.
 func TestKeysKeepTheOrderOfTheirWrites(t *testing.T) {
 	keys := []string{"a1", "a2", "a3", "b1", "b2"}
 	paths := append([]string{"", "", "a", "b"}, keys...)
@@ -43,9 +43,10 @@ func TestKeysKeepTheOrderOfTheirWrites(t *testing.T) {
 				written[key] = indexAt(now) - 500
 			}
 			path, gateway, pairs := paths[random.IntN(len(paths))], uint64(gossiped), []api.KVPair{}
+			skew := 100 * random.Uint64N(2)
 			for _, key := range keys {
 				if at := written[key]; at != 0 && strings.HasPrefix(key, path) {
-					gateway, pairs = max(gateway, at), append(pairs, api.KVPair{Key: key, Flags: at, CreateIndex: at, ModifyIndex: at})
+					gateway, pairs = max(gateway, at+skew), append(pairs, api.KVPair{Key: key, Flags: at, ModifyIndex: at + skew})
 				}
 			}
 			req, client := Request{Path: path, IsKV: true, OneKey: len(path) == 2}, Client{}

@@ -50,6 +50,9 @@ type Client struct {
 // entry is the index that an item has got for some content, and the ModifyIndex with which that content last arrived.
 type entry struct{ content, index, upstream uint64 }
 
+// sighting is the index that any request has last given to some content of an item, and the first index of that content.
+type sighting struct{ content, index, since uint64 }
+
 // record is the last response to a request.
 type record struct {
 	status   int
@@ -93,7 +96,7 @@ type remoteItem struct {
 type Table struct {
 	records map[Request]*record
 	// latest has what any response has last shown of an item, so that a list and a single read agree on its index.
-	latest map[remoteItem]entry
+	latest map[remoteItem]sighting
 
 	last uint64 // the clock at the last call of next, which makes it unique
 	// forgotten has the largest index of a dropped record by [Request].IsKV, so that the catalog cannot move keys ahead of the clock.
@@ -106,7 +109,7 @@ type Table struct {
 // New returns an empty table that takes about bytesMax of memory at most.
 func New(bytesMax int) *Table {
 	return &Table{
-		records: make(map[Request]*record), latest: make(map[remoteItem]entry), forgotten: make(map[bool]uint64), bytesMax: bytesMax / 2,
+		records: make(map[Request]*record), latest: make(map[remoteItem]sighting), forgotten: make(map[bool]uint64), bytesMax: bytesMax / 2,
 	}
 }
 
@@ -253,14 +256,18 @@ func (t *Table) update(req *Request, r *record, v *Version, fresh uint64) {
 	}
 	r.oldest = fresh
 	for id, e := range items {
-		t.latest[remoteItem{req.Datacenter, id}], r.oldest = e, min(r.oldest, e.index)
+		key, since := remoteItem{req.Datacenter, id}, e.index
+		if latest := t.latest[key]; latest.content == e.content {
+			since = min(since, latest.since)
+		}
+		t.latest[key], r.oldest = sighting{e.content, e.index, since}, min(r.oldest, e.index)
 	}
 	t.bytes += (len(items) - len(r.items)) * entryBytes
 	r.status, r.sum, r.upstream, r.items, r.numbering = v.status, v.sum, v.upstream, items, t.calls
 }
 
 // isUnchanged reports whether an item keeps the index that it has in the last response.
-func (r *record) isUnchanged(it *item, latest entry) bool {
+func (r *record) isUnchanged(it *item, latest sighting) bool {
 	switch own := r.items[it.id]; {
 	case own.content != it.content:
 		return false
@@ -268,13 +275,13 @@ func (r *record) isUnchanged(it *item, latest entry) bool {
 		return true
 	}
 	// Either another gateway has sent the item, or it has changed and changed back. Another request may have seen that.
-	return latest.index == 0 || (latest.content == it.content && latest.index <= r.ceiling)
+	return latest.index == 0 || (latest.content == it.content && latest.since <= r.ceiling)
 }
 
 // makeRoom drops the records that were used longest ago, until a quarter of the room is free. The last one always stays.
 func (t *Table) makeRoom() {
 	if len(t.latest)*entryBytes > t.bytesMax {
-		t.latest = make(map[remoteItem]entry)
+		t.latest = make(map[remoteItem]sighting)
 	}
 	if t.bytes <= t.bytesMax {
 		return
