@@ -12,7 +12,7 @@ func TestTwoAgentsGiveDifferentIndexesToDifferentResponses(t *testing.T) {
 		"after a restart with the same reservation": func(r *rig) {
 			r.agents[1].disk = r.agents[0].disk
 			for _, a := range r.agents {
-				a.crash(time.Millisecond)
+				a.crash(0)
 			}
 		},
 	} {

@@ -53,7 +53,7 @@ func New(now time.Time, cfg Config) (*Machine, error) {
 	m := &Machine{step: step{now: now}}
 	m.connect(&cfg)
 	m.members.datacenter, m.externals.datacenter = cfg.Datacenter, cfg.Datacenter
-	m.own.indexes.begin(reserved)
+	m.own.indexes.begin(reserved, cfg.Self.ID)
 	m.own.hosts.self = m.own.hosts.set(string(cfg.Self.ID[:]), m.members.nodeOf(&cfg.Self), reachable)
 	m.standIn.port = int(cfg.Self.Addr.Port())
 	m.adopt(cfg.Meta)
