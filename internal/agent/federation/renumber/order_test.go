@@ -105,3 +105,32 @@ func TestAKeyThatHasChangedBackIsTheLatestInAList(t *testing.T) {
 		t.Errorf("the list has %+v, and the single read had the index %d", got, want)
 	}
 }
+
+// A list lags behind or runs ahead of a single read of the same key, and its gateway changes.
+func TestAListTakesNoIndexThatStandsForAnotherValue(t *testing.T) {
+	for _, value := range []string{"first", "third"} {
+		table, ahead := New(1<<20), indexAt(birth)+1000
+		read := func(req Request, gateway uint64, value string) uint64 {
+			body := encode(t, []api.KVPair{{Key: "a", Value: []byte(value), ModifyIndex: gateway}})
+			_, body = table.Number(birth, req, Client{}, Parse(http.StatusOK, gateway, body, true))
+			return pairsIn(t, body)[0].ModifyIndex
+		}
+		read(Request{}, gossiped, "first")
+		single := read(Request{Path: "a", OneKey: true}, ahead, "second")
+		if listed := read(Request{}, gossiped+1, value); listed <= single {
+			t.Errorf("%s has the index %d, and second had %d", value, listed, single)
+		}
+	}
+}
+
+func TestAKeyKeepsItsIndexAtAnotherGatewayWhenOnlyItsRequestIsRemembered(t *testing.T) {
+	table := New(0)
+	read := func(gateway uint64) uint64 {
+		body := encode(t, []api.KVPair{{Key: "a", ModifyIndex: gateway}})
+		index, _ := table.Number(birth, Request{}, Client{}, Parse(http.StatusOK, gateway, body, true))
+		return index
+	}
+	if first, second := read(gossiped), read(gossiped+1); first != second || len(table.latest) > 0 {
+		t.Errorf("the indexes are %d and %d, and the table has %d items", first, second, len(table.latest))
+	}
+}
