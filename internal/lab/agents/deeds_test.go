@@ -120,7 +120,7 @@ var deeds = map[string]func(h *host, arg int){
 		for _, o := range h.w.hosts {
 			if o.dc == h.dc && o.agent != nil {
 				o.register(arg)
-				pause(h.ctx, rand.N(100 * time.Millisecond))
+				pause(h.ctx, rand.N(100*time.Millisecond))
 			}
 		}
 	},
@@ -173,7 +173,7 @@ func (h *host) write(to record, method, path, body string) {
 	})
 	began := w.now()
 	got := h.call(method, path, management, body)
-	pause(h.ctx, 2 * time.Millisecond) // timestamps have milliseconds
+	pause(h.ctx, 2*time.Millisecond) // timestamps have milliseconds
 	// A deletion removes only what the agent has seen, and a registration deletes what it replaces.
 	isDeletion := to.want == "" || strings.HasPrefix(to.path, "/v1/catalog/")
 	to.dc, to.at, to.sure = h.dc, w.now(), got.status == http.StatusOK && got.isPlain() && (wasSure || !isDeletion)
