@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent"
+	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/sockets"
 )
 
@@ -33,7 +35,7 @@ type host struct {
 	end        context.CancelFunc
 	agent      *run    // nil while none runs
 	orphans    []offer // the ports of crashed members on this host, and when they are gone at the latest
-	starts     []time.Duration
+	newTimes   []span  // in which its agent takes a lost message for one from before it joined
 	built      time.Duration
 	memory     int // grows when an agent starts that cannot know which messages its predecessor had
 	hasCrashed bool
@@ -45,6 +47,8 @@ type host struct {
 	got        map[string]int // the memory with which each message has last come
 	hasClients bool
 }
+
+type span struct{ from, until time.Duration }
 
 // run is one process of an agent.
 type run struct {
@@ -205,7 +209,7 @@ func (w *world) start(h *host) {
 	}
 	synctest.Wait() // the clients read what the last run has sent
 	w.nextPhase(func(p *phase) {
-		h.starts = append(h.starts, r.began)
+		h.newTimes = append(h.newTimes, span{r.began, math.MaxInt64})
 		delete(p.down, h)
 		if p.away[h.ip] == powerOff {
 			delete(p.away, h.ip)
@@ -229,8 +233,25 @@ func (w *world) start(h *host) {
 	})
 	<-up
 	w.locked(func() { h.agent = r })
+	w.running.Go(func() { h.awaitJoin(r) })
 	if h.hasClients {
 		h.askEagerly()
+	}
+}
+
+// awaitJoin waits until a run is ready and has met another member, and notes from when on it is no longer new.
+func (h *host) awaitJoin(r *run) {
+	isPeer := func(m api.Member) bool { return m.Name != h.name && m.State == "alive" }
+	for pause(h.ctx, time.Second) && h.run() == r {
+		members, _ := h.client(management).Members(h.ctx) // none after an error
+		if slices.ContainsFunc(members, isPeer) && h.isReady() {
+			h.w.locked(func() {
+				for i := range h.newTimes {
+					h.newTimes[i].until = min(h.newTimes[i].until, h.w.now()+newcomer)
+				}
+			})
+			return
+		}
 	}
 }
 

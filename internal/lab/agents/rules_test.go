@@ -20,7 +20,7 @@ const (
 	recovery = 45 * time.Second  // after a partition
 	buried   = 80 * time.Second  // until a lost host is known to be dead, at worst
 	settled  = 100 * time.Second // after the last fault, until the end is judged
-	newcomer = 15 * time.Second  // in which an agent takes a lost message for one from before its start
+	newcomer = 15 * time.Second  // for which an agent is new after it has joined
 	warmUp   = 5 * time.Second   // for a new cluster to form
 )
 
@@ -272,13 +272,13 @@ func (w *world) judgeTheEnd() {
 	judging.Wait()
 }
 
-// judgeMessages has the rule of guarantee 10. The sender must still run, and the receiver must not have just started.
+// judgeMessages has the rule of guarantee 10. The sender must still run, and the receiver must not be joining.
 func (h *host) judgeMessages() {
 	w := h.w
 	var due []message
 	w.locked(func() {
 		due = slices.DeleteFunc(slices.Clone(w.messages), func(m message) bool {
-			isNew := slices.ContainsFunc(h.starts, func(at time.Duration) bool { return at <= m.at && m.at < at+newcomer })
+			isNew := slices.ContainsFunc(h.newTimes, func(s span) bool { return s.from <= m.at && m.at < s.until })
 			isListening := h.subscribed >= 0 && h.subscribed < m.at && !isNew
 			return m.from.dc != h.dc || m.from.agent != m.run || !isListening || m.at > w.now()-prompt
 		})
