@@ -125,8 +125,12 @@ func (s *settings) raise(ctx context.Context, c cluster, f *harness.Figures) err
 	for _, rate := range s.rates {
 		aging, step := s.stepsAt(rate, next)
 		next = step.First + step.Messages
-		if _, err := c[sender].call(node.Command{Send: &aging}); err != nil {
+		aged, err := c[sender].call(node.Command{Send: &aging})
+		if err != nil {
 			return err
+		}
+		if aged.Messages < aging.Messages {
+			return fmt.Errorf("at %d/s, the sender accepted only %d of the %d messages that age the stream", rate, aged.Messages, aging.Messages)
 		}
 		o, err := c.offer(ctx, step)
 		if err != nil {
