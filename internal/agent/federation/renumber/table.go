@@ -96,6 +96,7 @@ type remoteItem struct {
 type Table struct {
 	records map[Request]*record
 	// latest has what any response has last shown of an item, so that a list and a single read agree on its index.
+	// They differ only if the list needs a higher index to keep the order of writes.
 	latest map[remoteItem]sighting
 
 	last uint64 // the clock at the last call of next, which makes it unique
