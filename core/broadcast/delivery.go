@@ -24,6 +24,9 @@ func (in *intake) accept(now member.Time, b *broadcast) {
 	o.Mark(b.seq)
 	o.late = now.Sub(b.born) > newsMin/2
 	o.tellLate(now)
+	if b.repaired { // others may lack it, too
+		in.digests.onPull(now)
+	}
 	in.digests.announce(now, o)
 	in.repairs.got(now, o, b.seq)
 	switch {
