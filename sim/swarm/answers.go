@@ -30,7 +30,7 @@ func (d *discovery) look(slot int, out *services.Output) {
 	d.oracle.Serves(slot, usable)
 	d.save(h, out)
 	standing := func(owner int) offers.Standing { return d.standing(slot, owner) }
-	d.offers.Reaches(slot, standing)
+	d.offers.Reaches(slot, a.now(), standing)
 	settled := len(a.events) == 0 && !a.delivering
 	if !settled && !slices.Contains(out.Changed, services.TopicServices()) {
 		return

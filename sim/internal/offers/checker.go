@@ -1,6 +1,7 @@
 package offers
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -59,9 +60,10 @@ type owner struct {
 
 // reader is what is known of the catalogue of an agent in its present run.
 type reader struct {
-	arrived  []int       // for each owner the state that has arrived; -1: none is known to
-	doubted  []time.Time // for each owner, since when it has not been reachable
-	expected []Shown     // what all loaded agents showed when it started
+	arrived []int // for each owner the state that has arrived; -1: none is known to
+	// For each owner that is not reachable, the catalog has noticed that between these two times.
+	missed, doubted []time.Time
+	expected        []Shown // what all loaded agents showed when it started
 }
 
 // New returns a checker for a number of nodes. It calls fail for each rule that is broken.
@@ -76,7 +78,7 @@ func (c *Checker) Started(node int, loaded [][]Shown) {
 		o.published = make(map[Version]int)
 	}
 	o.states = append(o.states, App{})
-	r := reader{arrived: slices.Repeat([]int{-1}, len(c.owners)), doubted: make([]time.Time, len(c.owners))}
+	r := reader{arrived: slices.Repeat([]int{-1}, len(c.owners)), missed: make([]time.Time, len(c.owners)), doubted: make([]time.Time, len(c.owners))}
 	for i, answers := range loaded {
 		if i == 0 {
 			r.expected = answers
@@ -189,13 +191,18 @@ func (c *Checker) compareSuspects(node int, answers []Shown, suspected []bool) {
 	}
 }
 
-// Reaches ends the doubt about the owners that an agent can reach. Call it after each step of the catalog, since an owner may
-// return and vanish again between two calls of [Checker.Settled].
-func (c *Checker) Reaches(node int, standing func(owner int) Standing) {
-	doubted := c.readers[node].doubted
-	for i := range doubted {
-		if !doubted[i].IsZero() && standing(i).Reachable {
-			doubted[i] = time.Time{}
+// Reaches notes which owners an agent can reach. Call it after each step of the catalog, since an owner may
+// vanish long before the next call of [Checker.Settled], or return and vanish again.
+func (c *Checker) Reaches(node int, now time.Time, standing func(owner int) Standing) {
+	r := &c.readers[node]
+	for i := range r.doubted {
+		if c.owners[i].published == nil {
+			continue
+		}
+		if st := standing(i); st.Reachable || !st.Known {
+			r.missed[i], r.doubted[i] = time.Time{}, time.Time{}
+		} else if r.missed[i].IsZero() {
+			r.missed[i] = now
 		}
 	}
 }
@@ -230,6 +237,7 @@ func (c *Checker) Settled(node int, now time.Time, answers []Shown, standing fun
 			c.fail(check.D3, node, "it shows %v, whose node is not reachable", mine[j])
 		}
 		if whole {
+			st.Doubted = st.Doubted && now.Sub(cmp.Or(r.missed[i], r.doubted[i])) < lastResortMax
 			c.compare(node, &c.owners[i].states[state], st, mine, answers)
 		}
 	}
