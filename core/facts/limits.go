@@ -28,7 +28,7 @@ type Limits struct {
 	// Records is how many records of deleted and replaced writes a node keeps while a dead member
 	// may not have seen them; default 16,384. If there are more keys than that, it keeps as many
 	// records as keys. If there are too many, it keeps only the last one of each writer for each
-	// key.
+	// key. If there are too many deleted keys, it stops waiting for members that are lost.
 	Records int
 	// Epochs is how many of its ended epochs with writes a node leaves open; default 100. Each takes
 	// about 18 bytes in a vector. A write that turns up only after its epoch was closed is lost.
@@ -76,6 +76,13 @@ const entryCost = 160
 // memory returns about how much the entries take, without the values that have expired. Its limit is twice
 // Limits.Bytes, and binds only the writes of this node, so that a store from an earlier release still syncs.
 func (k *keys) memory() int { return k.bytes + entryCost*k.Len() }
+
+// hasManyTombstones reports whether tombstones outnumber both the live keys and Limits.Records, or take an eighth
+// of Limits.Bytes in memory. The second bound is for stores with so many live keys that the first would come too late.
+func (k *keys) hasManyTombstones() bool {
+	limits := &k.cfg.Limits
+	return k.deleted > max(limits.Records, k.visible) || k.deletedBytes+entryCost*k.deleted > limits.Bytes/8
+}
 
 // fits returns an error if there is no room for this node to make a write. The present value of the key
 // does not count, since it will be replaced. Deletions and hearsay's own data may go a sixteenth beyond

@@ -31,12 +31,14 @@ type node struct {
 
 // club is the set of members, as one node of a rig sees it.
 type club struct {
-	r     *rig
-	self  int
-	turn  int
-	fixed []Member
-	seeks bool
-	dead  []member.NodeID
+	r       *rig
+	self    int
+	turn    int
+	fixed   []Member
+	seeks   bool
+	dead    []member.NodeID
+	died    member.Time     // when those did
+	crashed []member.NodeID // some of those
 }
 
 func (c *club) Set() (hash uint64, members, present []Member) {
@@ -52,9 +54,16 @@ func (c *club) Set() (hash uint64, members, present []Member) {
 	return hash, members, slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return slices.Contains(c.dead, m.ID) })
 }
 
-func (c *club) Apart(member.Time) bool {
+func (c *club) Apart(member.Time) member.Time {
 	_, members, present := c.Set()
-	return c.seeks || 2*len(present) <= len(members)
+	if c.seeks || 2*len(present) <= len(members) {
+		return c.died
+	}
+	return member.Never
+}
+
+func (c *club) Lost(id member.NodeID, at member.Time) bool {
+	return slices.Contains(c.crashed, id) || c.died <= at
 }
 
 func (c *club) Random() (effect.Contact, bool) {

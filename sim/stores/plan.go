@@ -32,6 +32,9 @@ type Plan struct {
 	// Records is how many records of replaced writes a node keeps for members that may not have
 	// seen those writes. 0 means a limit that no run reaches.
 	Records int `json:"records,omitempty"`
+	// Backdate makes each death look older by that much. So a short run reaches the time after which
+	// too many tombstones no longer wait for a dead member.
+	Backdate swarm.Duration `json:"backdate,omitempty"`
 	// Together says that writes of one step leave in one packet, as those of a node do; otherwise
 	// each has a packet of its own, which may get lost.
 	Together bool `json:"together,omitempty"`

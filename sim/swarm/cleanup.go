@@ -18,6 +18,7 @@ type cleanup struct {
 	history *history
 	values  *values
 
+	waived int  // how often a process has rightly forgotten a write that a lost member lacks
 	ranges bool // the next step gets ranges, after which an audit may repair a wrong value at once
 }
 
@@ -28,6 +29,8 @@ const (
 	cleanupTime = 10 * time.Minute
 	// holdMax is for how long dead members hold back a deletion.
 	holdMax = 4 * 24 * time.Hour
+	// lostAfter is for how long a silent member holds back any number of deletions.
+	lostAfter = 10 * time.Minute
 )
 
 // watch looks at all stores from now on.
@@ -44,6 +47,7 @@ func (cl *cleanup) watch() {
 func (cl *cleanup) look(p *process) {
 	regrouped, apart := cl.history.review(p), cl.isApart(p)
 	p.apart = p.apart && apart
+	cl.noteCrowding(p)
 	roots, edition := p.SharedRoots(), p.SharedSnapshot().Edition()
 	changed := roots != p.roots || edition != p.edition
 	if changed || p.forgetting {
@@ -56,9 +60,16 @@ func (cl *cleanup) look(p *process) {
 	p.apart, p.wasApart = apart, apart
 }
 
-// isApart reports whether a node knows that most members may be out of its reach.
+// isApart reports whether a node knows that most members may be out of its reach. After lostAfter, too many
+// tombstones are a reason for a round all the same.
 func (cl *cleanup) isApart(p *process) bool {
-	count := p.Census()
+	count, since := p.Census(), p.clockBegan
+	if count.Outnumbered != member.Never {
+		since = time.Duration(count.Outnumbered)
+	}
+	if cl.s.buggified(recordsFew) && cl.c.Clock(p.slot)-since >= lostAfter {
+		return false
+	}
 	return count.Apart() || (count.Unanswered && cl.c.Now()-p.began < time.Minute && !cl.s.uses(Jump))
 }
 
@@ -120,11 +131,34 @@ func (cl *cleanup) isOwed(p *process, w *written, decides bool) bool {
 	waitsForDead := decides && int64(cl.history.wall(p))-w.entry.Time().Millis() < holdMax.Milliseconds()
 	for other, l := range p.members {
 		counts := l.stayedLive() || (waitsForDead && l.since <= p.copies[w.number].after)
-		if counts && !cl.history.hasHad(other, w) {
+		if !counts || cl.history.hasHad(other, w) {
+			continue
+		}
+		if l.stayedLive() || !cl.mayWaive(p, other) {
 			return true
 		}
+		cl.waived++
 	}
 	return false
+}
+
+// mayWaive reports whether a process has just had too many tombstones, and lists a member as crashed, as replaced, or
+// as dead for lostAfter.
+func (cl *cleanup) mayWaive(p *process, other int) bool {
+	v, _ := p.Lookup(cl.c.ID(other))
+	isLost := v.Standing != member.Silent || cl.c.Clock(p.slot)-time.Duration(v.Since) >= lostAfter
+	return isLost && p.crowded > 0 && cl.c.Now()-p.crowded <= 3*lookEvery
+}
+
+// noteCrowding notes whether the hidden keys of a store with little room outnumber its live keys.
+func (cl *cleanup) noteCrowding(p *process) {
+	if !cl.s.buggified(recordsFew) {
+		return
+	}
+	live := p.SharedStats().Keys
+	if p.SharedSnapshot().Len()-live > max(live, 1) {
+		p.crowded = cl.c.Now()
+	}
 }
 
 // forgotDeletion checks that no write which is older than a forgotten deletion can still arrive by itself.
@@ -171,6 +205,7 @@ func (cl *cleanup) stepped(p *process, out *core.Output) {
 		cl.ranges = false
 		cl.values.look(p)
 	}
+	cl.noteCrowding(p)
 	apart := cl.isApart(p)
 	p.apart, p.wasApart = p.apart && apart, p.wasApart || apart
 	if !p.apart {

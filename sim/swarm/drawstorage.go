@@ -21,8 +21,12 @@ var storageIncidents = []func(*fleet) Duration{
 
 // storage draws a fleet whose incidents are about what nodes save, and what they forget.
 func (d *drawing) storage(limits Limits) {
-	d.life(limits, storageIncidents, 2)
-	if d.percent(30) {
+	incidents, pilesUp := storageIncidents, d.apart("tombstones").percent(15)
+	if pilesUp {
+		incidents = slices.Concat(incidents, slices.Repeat([]func(*fleet) Duration{(*fleet).pileUp}, len(incidents)))
+	}
+	d.life(limits, incidents, 2)
+	if d.percent(30) || pilesUp {
 		d.s.Buggify = append(d.s.Buggify, recordsFew)
 	}
 	hasLastWords := slices.ContainsFunc(d.s.Workload, func(w Write) bool { return strings.HasPrefix(w.Key, lastWordsKey) })
@@ -153,6 +157,44 @@ func (f *fleet) sleeper() Duration {
 		}
 	}
 	return length + second
+}
+
+// pileUp ends more keys than are left while a member is away. The others stop waiting for that member if it has
+// crashed, or after lostAfter.
+func (f *fleet) pileUp() Duration {
+	node, length := f.one(f.alive), 3*cleanupRound
+	others := slices.DeleteFunc(slices.Clone(f.alive), func(n int) bool { return n == node })
+	if len(others) == 0 {
+		return 0
+	}
+	if f.percent(50) {
+		length += Duration(lostAfter)
+	}
+	f.lifetimes(f.at, f.alive, f.at+20*second, others)
+	f.at += 3 * second
+	for i := range len(f.keys) + 2 {
+		w := Write{At: f.at + 15*second + Duration(i)*second/10, Node: f.one(others), Do: share, Key: fmt.Sprint("brief", f.next, "-", i), Len: 8}
+		if f.percent(50) {
+			w.For = 5 * second
+		} else {
+			f.s.Workload = append(f.s.Workload, Write{At: w.At + 5*second, Node: w.Node, Do: erase, Key: w.Key})
+		}
+		f.s.Workload = append(f.s.Workload, w)
+	}
+	switch f.below(4) {
+	case 0:
+		f.restart(f.at, node, length)
+	case 1:
+		f.add(Fault{At: f.at - 3*second, Op: OldDisk, Node: node, Delay: 3 * second, For: length})
+	default:
+		side := []int{node}
+		if f.percent(40) { // the side that ends the keys may be the smaller one
+			side = f.half()
+		}
+		f.both(Fault{At: f.at, Op: Cut, From: side, To: f.rest(side), For: length})
+		f.s.Workload = append(f.s.Workload, Write{At: f.at + second, Node: node, Do: share, Key: f.newKey(), Len: 8})
+	}
+	return length
 }
 
 // churn restarts a few nodes, or cuts their power, while deletions are being forgotten.

@@ -72,6 +72,8 @@ type process struct {
 	wasApart   bool   // or after any step since
 	expires    uint64 // the earliest expiry of a value that it showed; 0: none
 
+	crowded time.Duration // when it last had too many tombstones; 0: never
+
 	offset  int64         // of the time of the cluster from its monotonic clock
 	stepped time.Duration // by that clock, when the offset last changed by clockSlack
 }

@@ -23,7 +23,8 @@ type Result struct {
 	Healed    time.Duration // how long the liveness phase needed to agree
 	Missed    uint64        // messages that a member reported as missed although their origin went on
 
-	tally oracle.Tally
+	tally  oracle.Tally
+	waived int // see cleanup.waived
 }
 
 // Unfinished reports whether a run ended before it could show anything.
