@@ -237,7 +237,7 @@ func changeOf(e *facts.Entry, revision uint64, s *FactSnapshot) Change {
 	switch {
 	case s.shows(e):
 		return Change{ChangeSet, factOf(e, revision, &s.scope)}
-	case e.Expired(), e.Visible() && s.overdue(e):
+	case e.Expired(), e.Lapsed(), e.Visible() && s.overdue(e):
 		kind = ChangeExpired
 	case e.Voided():
 		kind = ChangeVoided

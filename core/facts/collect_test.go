@@ -125,3 +125,23 @@ func TestCleanupOnASmallerSideEndsNoLease(t *testing.T) {
 		t.Errorf("the lease is %+v, beside %d tombstones", e, n.keys.deleted)
 	}
 }
+
+// Readers see an earlier state while their node catches up, and must not miss a deletion that came meanwhile.
+func TestATombstoneStaysUntilReadersCanSeeIt(t *testing.T) {
+	r := newRig(1)
+	n := r.nodes[0]
+	n.put(r.now, Change{Key: "key"})
+	n.readers.hold(r.now, member.NodeID{9})
+	n.readers.until = member.Never
+	e, _ := n.keys.Get("key")
+	n.keys.deleteDead(e)
+	r.settle(100)
+	if n.keys.deleted != 1 {
+		t.Fatal("the tombstone went before readers saw it")
+	}
+	n.readers.release()
+	r.settle(40)
+	if n.Forgetting() {
+		t.Error("the tombstone stays for good")
+	}
+}

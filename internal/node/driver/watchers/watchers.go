@@ -5,6 +5,7 @@
 package watchers
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"strings"
@@ -33,6 +34,7 @@ type Table struct {
 	source Source
 	start  sync.Once
 	ended  chan struct{} // closed when the source has
+	last   uint64        // the last edition of the source; set before ended is closed
 
 	mu      sync.Mutex
 	groups  map[string]*group // by prefix
@@ -73,7 +75,7 @@ func (t *Table) Await(ctx context.Context, prefix string, seen uint64) (quiet ui
 		case <-g.woken:
 			seen, first = max(seen, g.quiet), g.first
 		case <-t.ended:
-			ended = true
+			seen, first, ended = max(seen, cmp.Or(g.quiet, t.last)), g.first, true
 		case <-ctx.Done():
 		}
 		t.leave(prefix, g)
@@ -130,6 +132,7 @@ func (t *Table) follow(old snapshot, later iter.Seq[snapshot]) {
 		t.wake(old, now)
 		old = now
 	}
+	t.last = old.Edition()
 }
 
 // wake wakes the groups that the difference of two snapshots touches.
