@@ -17,8 +17,8 @@ import (
 // There are two slots, so that a second slow writer takes up only one.
 type beside struct {
 	slots    [2]besideSlot
-	pause    effect.Timer // between any two questions
-	arriving uint64       // the slice of the origin of the last large range, as a bit set
+	asked    member.Time // when the last question was sent; 0: never
+	arriving uint64      // the slice of the origin of the last large range, as a bit set
 }
 
 type besideSlot struct {
@@ -45,11 +45,13 @@ func (x *exchange) askBeside(now member.Time, peer effect.Peer) {
 	source, _, _ := x.incoming.Source(now)
 	free := slices.IndexFunc(b.slots[:], func(s besideSlot) bool { return !s.rest.Running(now) || s.peer == source })
 	rests := slices.ContainsFunc(b.slots[:], func(s besideSlot) bool { return s.peer == peer.ID && s.rest.Running(now) })
-	if source == peer.ID || b.pause.Running(now) || free < 0 || rests || x.isLinkFull(now) {
+	// The pause follows the present congestion, which may have ended since the last question.
+	pauses := b.asked != 0 && now.Sub(b.asked) < max(2*exchangeEvery, x.cfg.Rest(now))
+	if source == peer.ID || pauses || free < 0 || rests || x.isLinkFull(now) {
 		return
 	}
 	b.slots[free] = besideSlot{peer: peer.ID, state: besideAsked}
-	b.pause.Start(now, max(2*exchangeEvery, x.cfg.Rest(now)))
+	b.asked = now
 	covered := allSlices
 	if b.slots[1-free].rest.Running(now) { // this node may be the slow one, and would get a third copy
 		covered &^= b.arriving

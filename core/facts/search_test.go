@@ -2,6 +2,7 @@ package facts
 
 import (
 	"testing"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -36,5 +37,36 @@ func TestASearchSlowsDownAtAHolderAndAnswersItsRequests(t *testing.T) {
 	}
 	if got := questions(); got != 1 || !n.Disordered() {
 		t.Errorf("beside a holder it asks %d members; disordered: %t", got, n.Disordered())
+	}
+}
+
+func TestNoPauseOutlastsItsCongestionForLong(t *testing.T) {
+	r := newRig(3)
+	n, rest := r.nodes[0], time.Hour
+	n.cfg.Rest = func(member.Time) time.Duration { return rest }
+	n.cfg.Peers = func() []effect.Contact { return []effect.Contact{{ID: r.nodes[1].peer.ID}} }
+	asks := func(after time.Duration, do func()) bool {
+		n.out.Reset()
+		r.now = r.now.Add(after)
+		do()
+		return len(n.out.Sends) > 0
+	}
+	askBeside := func() { n.AskBeside(r.now, r.nodes[2].peer) }
+	if !asks(0, askBeside) || asks(time.Minute, askBeside) {
+		t.Error("during congestion a node must ask beside a transfer just once")
+	}
+	var v wire.Vector
+	v.SetEntries(appendVector(nil, wire.RefOf(member.NodeID{200}, 1), runs{{To: 1}}))
+	n.Seek(r.now, v)
+	tick := func() { n.Tick(r.now) }
+	if !asks(searchStep, tick) || asks(searchRestMax/2, tick) {
+		t.Error("during congestion a search must ask, and then pause")
+	}
+	rest = 0
+	if !asks(0, askBeside) {
+		t.Error("the node does not ask beside a transfer after the congestion")
+	}
+	if !asks(searchRestMax/2, tick) {
+		t.Error("the search does not go on after the congestion")
 	}
 }
