@@ -42,10 +42,14 @@ func (d *drawing) life(limits Limits, incidents []func(*fleet) Duration, least i
 		s.Buggify = []string{[]string{shortRetention, forgetSoon}[d.below(2)]}
 	}
 	f := &fleet{drawing: d, notice: s.bounds().Notice, at: s.Spread + 5*second, alive: d.rest(nil)}
-	if limits.Services || d.percent(33) {
+	hasServices := limits.Services || d.percent(33)
+	if hasServices {
 		f.instances()
 	}
 	f.writes(0, f.at, f.alive)
+	if hasServices && s.Preset == "LAN" {
+		f.singleFailure()
+	}
 	for range least + d.below(3) {
 		f.at += d.between(10*time.Second, 2*f.notice)
 		f.writes(f.at-d.scale(time.Millisecond, 5*time.Second), f.at, f.alive)
@@ -167,6 +171,15 @@ func (f *fleet) failure() Duration {
 	length := f.long()
 	f.restart(f.at, f.one(f.alive), length)
 	return length
+}
+
+// singleFailure lets the cluster come to rest, and then takes one host down. Only then do the time bounds
+// of guarantees 8 and 9 apply, and few other incidents find a cluster at rest.
+func (f *fleet) singleFailure() {
+	const down = 20 * second // both bounds of a silent host
+	f.at += Duration(f.notice) + f.between(10*time.Second, 20*time.Second)
+	f.add(Fault{At: f.at, Op: Crash, Node: f.one(f.alive), For: down})
+	f.at += down
 }
 
 // outage takes several hosts at once, which have written on their own for a moment. Some never return.
