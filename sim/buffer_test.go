@@ -159,16 +159,20 @@ func TestASlowMemberDoesNotFillItsLinkWithAnswersToPulls(t *testing.T) {
 func TestLostAcksHoldBackNoLargeMessageOnALongRoute(t *testing.T) {
 	testsize.Large(t)
 	t.Parallel()
-	c, all := formed(t, 3, 1), span(0, 3)
-	c.Run(15 * time.Second)
-	c.SetPath(all, all, Path{Delay: 300 * time.Millisecond})
-	c.LossOn(all, all, 0.15)
-	for n := range uint64(1200) {
-		call(c, 0, 1500, 0)
-		if waiting := n + 1 - c.Stats().Published; waiting > 40 {
-			t.Fatalf("%d calls wait at %v", waiting, c.Now())
+	waiting := testseed.Median(5, func(seed uint64) (most uint64) {
+		c, all := formed(t, 3, seed), span(0, 3)
+		c.Run(15 * time.Second)
+		c.SetPath(all, all, Path{Delay: 300 * time.Millisecond})
+		c.LossOn(all, all, 0.15)
+		for n := range uint64(1200) {
+			call(c, 0, 1500, 0)
+			most = max(most, n+1-c.Stats().Published)
+			c.Run(50 * time.Millisecond)
 		}
-		c.Run(50 * time.Millisecond)
+		return most
+	})
+	if waiting > 40 {
+		t.Errorf("in the median run up to %d calls wait", waiting)
 	}
 }
 

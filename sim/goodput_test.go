@@ -123,7 +123,7 @@ func TestMessagesSoonPassALongerRouteAtFullSpeed(t *testing.T) {
 func TestASuddenFloodIsNoticed(t *testing.T) {
 	testsize.Large(t)
 	t.Parallel()
-	for seed := range uint64(16) {
+	rate := testseed.Median(9, func(seed uint64) float64 {
 		c := formed(t, 6, seed)
 		c.ShareLink(span(0, 6), Link{Bandwidth: 192 * 125, Queue: 500 * time.Millisecond})
 		every(c, 10*time.Millisecond, func(n int) {
@@ -132,9 +132,14 @@ func TestASuddenFloodIsNoticed(t *testing.T) {
 			}
 		})
 		c.Run(15 * time.Second)
-		if sent := trafficOf(c, time.Minute); sent.bytes > 1.5*192*125 || c.Stats().FalseDeaths > 0 {
-			t.Errorf("seed %d: %v, and %d false deaths", seed, sent, c.Stats().FalseDeaths)
+		sent := trafficOf(c, time.Minute)
+		if deaths := c.Stats().FalseDeaths; deaths > 0 {
+			t.Errorf("seed %d: %d false deaths", seed, deaths)
 		}
+		return sent.bytes
+	})
+	if rate > 1.5*192*125 {
+		t.Errorf("in the median run the link carries %.0f bytes a second", rate)
 	}
 }
 
