@@ -12,7 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
-var all = flag.Bool("all", false, "run all workloads, which takes more than a minute; the default is the first")
+var all = flag.Bool("all", false, "run all workloads, which takes two minutes; the default is the first")
 
 func TestEverydayWorkloadsLevelOff(t *testing.T) {
 	chosen := workloads
