@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/core/draw"
 )
 
 // Limits bound what is drawn.
@@ -12,6 +14,8 @@ type Limits struct {
 	Horizon time.Duration // at most; 0: half an hour
 	// Services makes the nodes of every schedule agents with services; otherwise a third of the schedules.
 	Services bool
+	// Ordinary admits only schedules with the conditions for which hearsay is tuned; see "Ordinary conditions" in the package comment.
+	Ordinary bool
 }
 
 const (
@@ -30,8 +34,17 @@ type drawing struct {
 	next int // id of the next fault
 }
 
-// Draw returns the schedule of a seed: always the same under the same limits.
+// Draw returns the schedule of a seed: always the same under the same limits. If it must be ordinary and is not, Draw
+// goes on with other seeds that follow from the first. The result then has the seed that gave it.
 func Draw(seed Seed, limits Limits) *Schedule {
+	s := drawAny(seed, limits)
+	for limits.Ordinary && !s.isOrdinary() {
+		s = drawAny(Seed(draw.Mix(uint64(s.Seed)+1)>>16), limits)
+	}
+	return s
+}
+
+func drawAny(seed Seed, limits Limits) *Schedule {
 	if overloaded(seed) {
 		return drawKind(seed, limits, (*drawing).overloads)
 	}

@@ -32,6 +32,7 @@ type Swarm struct {
 	Nodes    int           `default:"0" help:"Maximum number of nodes in a run; with 0, each run picks between 2 and 100 (default: ${default})." placeholder:"N"`
 	Horizon  time.Duration `default:"0s" help:"Maximum virtual time during which a run injects faults; 0s means 30m (default: ${default})." placeholder:"TIME"`
 	Services bool          `help:"Simulate services and the catalog in every run, instead of in a third of the runs."`
+	Ordinary bool          `help:"Run only schedules with ordinary conditions: settings that users can choose, and no slow, lossy or half-broken links."`
 	Workers  int           `default:"0" help:"Number of parallel runs; 0 means one per CPU (default: ${default})." placeholder:"N"`
 	Twice    int           `default:"20" help:"Run every Nth schedule twice and compare the traces; 0 turns this off (default: ${default})." placeholder:"N"`
 	Fails    int           `default:"1" help:"Stop after N failures (default: ${default})." placeholder:"N"`
@@ -125,7 +126,7 @@ func (s *Swarm) search(ctx context.Context, progress io.Writer, seed swarm.Seed)
 	bar := meter.Watch(progress, "swarm", full, pace.look)
 	defer bar.Stop()
 	run := swarm.Swarm{
-		Seed: seed, Runs: s.Runs, Limits: swarm.Limits{Nodes: s.Nodes, Horizon: s.Horizon, Services: s.Services},
+		Seed: seed, Runs: s.Runs, Limits: swarm.Limits{Nodes: s.Nodes, Horizon: s.Horizon, Services: s.Services, Ordinary: s.Ordinary},
 		Workers: s.workers(), Twice: s.Twice, Options: options(ctx),
 		Done: func(o swarm.Outcome) {
 			pace.done.Add(1)
