@@ -37,11 +37,13 @@ type audit struct {
 	readers *readers
 	writer  *writer
 
-	due     bool            // writes became known without a record, so some entries here may be dead
-	silent  member.Time     // while an audit is due, vectors are not answered before this time
-	peer    effect.Peer     // the peer of the audit that runs
-	until   member.Time     // when to stop waiting for its answer
-	decoder *sketch.Decoder // has what arrived of its sketch; nil while no audit runs
+	due            bool            // writes became known without a record, so some entries here may be dead
+	repeats        int             // how many further audits are wanted for the sake of values with a TTL; see doubtExpiring
+	awaitsVerdicts bool            // the audit that runs only follows the questions of the last one; see onSketch
+	silent         member.Time     // while an audit is due, vectors are not answered before this time
+	peer           effect.Peer     // the peer of the audit that runs
+	until          member.Time     // when to stop waiting for its answer
+	decoder        *sketch.Decoder // has what arrived of its sketch; nil while no audit runs
 
 	divergence divergence
 
@@ -57,6 +59,8 @@ const (
 	// not spread those entries. After that it answers again, since the node that knew which entries
 	// are dead may be gone.
 	silenceMax = 10 * time.Second
+	// auditRepeats is enough for one node that knows of a deletion to reach thousands that do not, as in any push-pull gossip.
+	auditRepeats = 16
 	// sketchPart is the most symbols in one message: three quarters of a frame.
 	sketchPart = wire.FrameMax * 3 / 4 / sketch.SymbolSize
 	// symbolsFree is how many symbols any peer may ask for: 8 kB. If there are many entries, it may
@@ -68,8 +72,17 @@ const (
 
 // schedule makes an audit due. It begins with the next peer that knows the same writes.
 func (a *audit) schedule(now member.Time) {
+	a.doubtExpiring()
 	if !a.due {
 		a.due, a.silent = true, now.Add(silenceMax)
+	}
+}
+
+// doubtExpiring asks for audits with the next peers if this node holds values with a TTL. One audit can miss a dead entry, since its
+// peer may have been away too, and its verdicts may be lost. The content root then reveals other values, but it does not cover these.
+func (a *audit) doubtExpiring() {
+	if len(a.keys.expiries.heap) > 0 {
+		a.repeats = auditRepeats
 	}
 }
 
@@ -93,6 +106,7 @@ func (a *audit) end(now member.Time) {
 		a.divergence.expect(now)
 	}
 	a.until, a.due, a.decoder = now, false, nil
+	a.repeats, a.awaitsVerdicts = max(a.repeats-1, 0), false
 }
 
 // onGist answers with the difference if the gist is enough to find it, and otherwise with as much
@@ -161,6 +175,13 @@ func (a *audit) onSketch(now member.Time, from effect.Peer, m *wire.Sketch) {
 		return
 	default: // the difference is too large for a sketch: ask about all entries
 		a.sendDots(from, wire.FateUnknown, a.inDoubt(a.keys.items()))
+	}
+	// Readers wait for the verdicts, but a peer that finds nothing dead sends none. Its answer to another audit comes after them.
+	hasAsked := need > 0 || len(diff.Ours) > 0
+	if hasAsked && a.readers.order.skipped && !a.awaitsVerdicts {
+		a.until, a.awaitsVerdicts = now, true
+		a.start(now, from)
+		return
 	}
 	a.end(now)
 }

@@ -184,9 +184,11 @@ func (s *Store) onAgreement(now member.Time, from effect.Peer, content uint64) {
 		s.round.absent.onAgreement(from.ID)
 	}
 	s.audit.divergence.onAgreement(now, from.ID, s.exchange.roots(), content)
-	if content != s.keys.hash || s.audit.due {
+	isSettled := content == s.keys.hash && !s.audit.due
+	if !isSettled || s.audit.repeats > 0 {
 		s.audit.start(now, from)
-	} else if s.context.agreed == 1 {
+	}
+	if isSettled && s.context.agreed == 1 {
 		s.context.closeOldEpochs(s.own.epoch)
 	}
 }

@@ -349,7 +349,7 @@ func (f *Fetcher) Status(now member.Time) catchup.Fetch {
 			return !pending || f.Holds(s.ID, s)
 		})
 		var v wire.Vector
-		hasListed := len(f.missing) == 0 && len(f.pending) == 0 && v.Decode(f.target) == nil && f.facts.ShowsAll(v)
+		hasListed := len(f.missing) == 0 && len(f.pending) == 0 && v.Decode(f.target) == nil && f.facts.KnowsAll(v) && !f.facts.ShowsPart()
 		if hasListed && f.showsEarlier() && !f.followOwners() {
 			f.ledger.ProveBySource(now, freshness.Metadata, f.from, f.began)
 			f.ledger.ProveBySource(now, freshness.Facts, f.from, f.factsAsOf)
