@@ -282,7 +282,11 @@ func (h *host) judgeModifyIndex(kind string, before, now response) {
 func (h *host) resolve(name, dc string) {
 	r := h.run()
 	m, err := h.exchange(new(dns.Msg).SetQuestion(name, dns.TypeSRV))
-	if err != nil || m.Rcode == dns.RcodeServerFailure || h.run() != r {
+	hasFailed := err != nil || m.Rcode == dns.RcodeServerFailure
+	if _, steady := h.conditions(dc, r); steady && dc == h.dc {
+		h.judge("an agent that has run for a while answers over DNS", !hasFailed, "%s: %v, %v", name, m, err)
+	}
+	if hasFailed || h.run() != r {
 		return
 	}
 	var ports []int

@@ -181,9 +181,10 @@ func (h *host) judgeOffer(via, dc, service string, ports []int) {
 	h.judge(via+" offers no dead instance beside a usable one", len(dead) == 0 || usable == 0, "%v are in %v", dead, ports)
 }
 
-// judgeStatus says when a read may fail.
-func (h *host) judgeStatus(path, dc string, got response, began time.Duration, r *run) {
-	w, whole, steady := h.w, false, false
+// conditions reports whether the network has been whole for a while, and whether a run of an agent must therefore be able
+// to read from a datacenter.
+func (h *host) conditions(dc string, r *run) (whole, steady bool) {
+	w := h.w
 	w.locked(func() {
 		whole = w.during(recovery, phase.isWhole)
 		steady = r != nil && h.agent == r && whole && w.during(recovery, func(p phase) bool { return !p.down[h] && (dc == h.dc || w.isLinked(p)) })
@@ -198,7 +199,13 @@ func (h *host) judgeStatus(path, dc string, got response, began time.Duration, r
 		}
 		steady = steady && w.during(recovery, hasCompany)
 	})
-	if whole && w.acl {
+	return whole, steady
+}
+
+// judgeStatus says when a read may fail.
+func (h *host) judgeStatus(path, dc string, got response, began time.Duration, r *run) {
+	whole, steady := h.conditions(dc, r)
+	if whole && h.w.acl {
 		h.judge("a valid token is not refused", got.status != http.StatusForbidden, "%s: %v", path, got)
 	}
 	if steady && dc == h.dc {

@@ -29,6 +29,9 @@ var fixedStories = []string{
 	"seed 1, hosts 3+0, disk true, acl false, far false; kill 2 0 20s; start 2 0 20s; leave 1 0 1s; start 1 0 0s",
 	"seed 2, hosts 2+2, disk true, acl true, far false; put 2 0 1s; put 3 1 1s; leave 0 0 3s; start 0 0 0s",
 	"seed 3, hosts 3+0, disk false, acl false, far false; kill 1 0 20s; start 1 0 20s; cut 2 0 1m30s; heal 2 0 0s",
+	// The two exceptions in the rules: a short partition heals, and agents without a disk restart together with a sender.
+	"seed 1, hosts 5+0, disk true, acl false, far true; kill 2 0 12s; cut 3 0 0s; cut 4 0 2s; heal 3 0 0s; heal 4 0 5s",
+	"seed 1, hosts 4+0, disk false, acl false, far false; send 2 0 2s; send 1 0 2s; leave 0 0 0s; leave 2 0 0s; leave 3 0 2s; start 2 0 0s; start 3 0 0s; start 0 0 3s",
 }
 
 func TestClientsOfAgentsSeeTheTruth(t *testing.T) {
