@@ -163,7 +163,6 @@ func TestAMemberThatWillNotReturnGetsNoGrace(t *testing.T) {
 	for name, remove := range map[string]func(*graceLab){
 		"drained": func(l *graceLab) {
 			l.setMeta(4, "weight", "0")
-			l.Advance(time.Second)
 			l.leave(4)
 		},
 		"replaced": func(l *graceLab) {
@@ -180,6 +179,36 @@ func TestAMemberThatWillNotReturnGetsNoGrace(t *testing.T) {
 			l.requirePlace(4, "off", 0, 1, 2, 3)
 		})
 	}
+}
+
+func TestNodesAgreeOnTheLastWeightOfAMemberThatLeaves(t *testing.T) {
+	l := newGraceLab(t, 20, ring.Options{})
+	for i := 15; i < 20; i++ {
+		l.setMeta(i, "weight", "300")
+		l.leave(i)
+		l.Advance(5 * time.Second)
+		l.requirePlace(i, fmt.Sprintf("suspect z%d 300", i%3), sim.Span(0, 15)...)
+	}
+}
+
+// Which of two namesakes is declared dead last is up to chance, and can differ from node to node.
+func TestNamesakesThatGoTogetherGetNoGrace(t *testing.T) {
+	l := newGraceLab(t, 5, ring.Options{})
+	l.Kill(4)
+	l.Rename(5, "n4")
+	l.Start(5)
+	l.AdvanceUntil(2*time.Second, "the successor", func() bool { _, on := l.keepers[0].Ring().Member(l.Node(5).ID()); return on })
+	l.Advance(200 * time.Millisecond)
+	l.leave(5)
+	l.Advance(30 * time.Second)
+	l.requirePlace(4, "off", 0, 1, 2, 3)
+	l.requirePlace(5, "off", 0, 1, 2, 3)
+
+	l.Restart(5)
+	l.Advance(5 * time.Second)
+	l.leave(5)
+	l.Advance(5 * time.Second)
+	l.requirePlace(5, "suspect z2 200", 0, 1, 2, 3)
 }
 
 func TestALateGoodbyeDoesNotBringAMemberBack(t *testing.T) {

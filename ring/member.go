@@ -75,10 +75,11 @@ type Options struct {
 	// member counts as a suspect and has a stand-in, and if it returns with its ID, no key moves. Choose more than a restart
 	// takes. The price is that the keys of a member that stays away have one copy fewer for that long.
 	//
-	// A member gets no grace period if it has the weight 0, so drain a member before you remove it for good. Give the new
-	// weight a second to spread, because a goodbye can overtake it. The period
-	// ends early when another member takes its name, or when it is retired or forgotten. It never brings back a member that
-	// is already off the ring.
+	// A member gets no grace period if it has the weight 0, so drain a member before you remove it for good. A node that
+	// follows such a ring delays its goodbye until a new zone or weight has had a second to spread. The period ends early
+	// when another member takes its name, or when it is retired or forgotten. If two members with one name go within ten
+	// seconds, as in a crash loop without a disk, neither gets a grace period. Grace never brings back a member that is
+	// already off the ring.
 	//
 	// Only [Follow] and [Of] support Grace, and only for a real or simulated node itself, not for a type that wraps a node.
 	//

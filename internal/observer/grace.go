@@ -15,6 +15,15 @@ import (
 // Invariant: a member that is off the ring stays off until it is live again. The time alone would not ensure that, because
 // a dead member's late goodbye gives it a new time.
 
+// spreadTime is how long a zone or weight may take to reach all members, including the repair of a lost datagram.
+const spreadTime = time.Second
+
+// GoodbyeDelay returns how long the node should wait before its goodbye. Members reject the metadata of a member that has
+// left. If the goodbye overtook a new zone or weight, their rings would therefore differ until the grace period ends.
+func (o *Observer) GoodbyeDelay(now time.Time) time.Duration {
+	return max(o.tables.placed.Add(spreadTime).Sub(now), 0)
+}
+
 // grace is the state of a table whose keys have a grace period.
 type grace struct {
 	off  map[member.NodeID]bool // the members that the last table did not keep
@@ -44,7 +53,7 @@ func (g *grace) noteMeta(keys placement.Keys, before placement.Table, e *core.Ev
 // that enter or leave the ring without an event of their own.
 func (o *Observer) applyGrace(now time.Time, keys placement.Keys, before, table placement.Table) (changed []member.NodeID) {
 	g := o.tables.graces[keys]
-	off, next := make(map[member.NodeID]bool), time.Time{}
+	off, next, replaced := make(map[member.NodeID]bool), time.Time{}, lastReplaced(o.lens.Machine)
 	for i := range o.lens.Machine.Len() {
 		v := o.lens.Machine.Member(i)
 		values, kept := table[v.ID]
@@ -61,7 +70,10 @@ func (o *Observer) applyGrace(now time.Time, keys placement.Keys, before, table 
 				continue
 			}
 			end := o.lens.Wall(v.Since).Add(keys.Grace)
-			kept = kept && !g.off[v.ID] && mayReturn(&v) && now.Before(end)
+			went, hasNamesake := replaced[v.Name]
+			isReplaced := hasNamesake && v.Since.Sub(went) < closeCall
+			isRetired := v.Claim.State == member.Left && v.Record.Claim().State != member.Left
+			kept = kept && !g.off[v.ID] && !isReplaced && !isRetired && now.Before(end)
 			if kept {
 				next = earliest(next, end)
 			}
@@ -80,8 +92,20 @@ func (o *Observer) applyGrace(now time.Time, keys placement.Keys, before, table 
 	return changed
 }
 
-// mayReturn reports whether a gone member was neither replaced under its name, nor retired.
-func mayReturn(v *core.View) bool {
-	isRetired := v.Claim.State == member.Left && v.Record.Claim().State != member.Left
-	return v.Standing != member.Replaced && !isRetired
+// closeCall exceeds the time by which nodes differ on when a member went. Of the gone members with one name, all but the
+// last one count as replaced. In a crash loop two can be declared dead at once, and nodes then disagree on which was the
+// last. So the last one gets a grace period only if it went at least this much later.
+const closeCall = 10 * time.Second
+
+// lastReplaced returns for each name when the last of its replaced members went.
+func lastReplaced(m *core.Machine) map[member.Name]member.Time {
+	went := make(map[member.Name]member.Time)
+	for i := range m.Len() {
+		if v := m.Member(i); v.Standing == member.Replaced {
+			if last, has := went[v.Name]; !has || v.Since > last {
+				went[v.Name] = v.Since
+			}
+		}
+	}
+	return went
 }

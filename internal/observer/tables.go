@@ -22,6 +22,7 @@ const restartGrace = time.Second
 type tables struct {
 	of       map[placement.Keys]placement.Table // replaced, never changed
 	graces   map[placement.Keys]*grace          // for the keys that have a grace period
+	placed   time.Time                          // when this node last changed one of those keys
 	outdated bool
 	waits    map[member.NodeID]*wait
 	// quiet has the members whose wait has ended without an event since the last Settle.
@@ -54,12 +55,15 @@ func (o *Observer) Watch(keys placement.Keys) {
 // Tables returns the tables as of the last [Observer.Settle]. The result never changes.
 func (o *Observer) Tables() map[placement.Keys]placement.Table { return o.tables.of }
 
-func (t *tables) noteMeta(e *core.Event) {
+func (t *tables) noteMeta(m *core.Machine, now time.Time, e *core.Event) {
 	for keys, table := range t.of {
 		if e.Key == keys.Zone || e.Key == keys.Weight {
 			t.outdated = true
 			if g := t.graces[keys]; g != nil {
 				g.noteMeta(keys, table, e)
+				if e.ID == m.Member(0).ID {
+					t.placed = now
+				}
 			}
 			if w := t.waits[e.ID]; w != nil {
 				w.reported = true

@@ -1,15 +1,19 @@
 package api
 
 import (
+	"errors"
 	"fmt"
+	"net/netip"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/ring"
+	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 
 func TestARealMemberKeepsItsPlaceDuringItsGracePeriod(t *testing.T) {
@@ -77,4 +81,34 @@ func TestARealMemberKeepsItsPlaceDuringItsGracePeriod(t *testing.T) {
 			expect("a retired member", 2*time.Second, 3)
 		})
 	}
+}
+
+func TestAGoodbyeDoesNotOvertakeTheLastWeight(t *testing.T) {
+	testsize.Medium(t)
+	synctest.Test(t, func(t *testing.T) {
+		v, ctx := newVirtual(t), t.Context()
+		v.network = mem.NewNetwork(mem.Options{Latency: func(_, _ netip.AddrPort) time.Duration { return 10 * time.Millisecond }})
+		var nodes []*Node
+		var keepers []*ring.Keeper
+		for i := range 24 {
+			node := v.start(i + 1)
+			keeper, err := ring.Follow(ctx, node, ring.Options{Grace: time.Minute, Tokens: 4})
+			if err != nil {
+				t.Fatal(err)
+			}
+			nodes, keepers = append(nodes, node), append(keepers, keeper)
+		}
+		for last := 23; last >= 16; last-- {
+			time.Sleep(5 * time.Second)
+			if err := errors.Join(nodes[last].SetMeta(ctx, "weight", []byte("0")), nodes[last].Shutdown(ctx)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(5 * time.Second)
+			for i, keeper := range keepers[:last] {
+				if got := keeper.Ring().Len(); got != last {
+					t.Fatalf("node %d has %d members on its ring, want %d", i+1, got, last)
+				}
+			}
+		}
+	})
 }

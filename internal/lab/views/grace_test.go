@@ -2,6 +2,7 @@ package views
 
 import (
 	"slices"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -20,7 +21,7 @@ func (p *program) followGrace(follow follower) {
 			is, stays := after.Member(was.ID)
 			switch {
 			case !known:
-			case !stays && (p.isInGrace(&m) || (m.Live() && !m.Flapping)) && was.Weight != ring.WeightNormal:
+			case !stays && ((p.isInGrace(&m) && !p.wentWithNamesake(&m)) || (m.Live() && !m.Flapping)) && was.Weight != ring.WeightNormal:
 				p.breach("a member keeps its keys during its grace period", m.Name, "is", m.State, "for", p.Now().Sub(m.Since))
 			case !stays:
 				dropped[m.ID] = m
@@ -42,6 +43,13 @@ func (p *program) followGrace(follow follower) {
 
 func (p *program) isInGrace(m *hearsay.Member) bool {
 	return !m.Live() && m.Standing != member.Replaced && p.Now().Sub(m.Since) < p.w.grace
+}
+
+// wentWithNamesake reports whether another member of the same name went within ten seconds of a member.
+func (p *program) wentWithNamesake(m *hearsay.Member) bool {
+	return slices.ContainsFunc(p.Members(), func(other hearsay.Member) bool {
+		return other.Name == m.Name && other.ID != m.ID && !other.Live() && other.Since.Sub(m.Since).Abs() < 10*time.Second
+	})
 }
 
 // compareGrace checks that the grace period only adds members to the plain ring, and only for its time.
