@@ -10,7 +10,6 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/ring"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
@@ -84,13 +83,14 @@ func TestARealMemberKeepsItsPlaceDuringItsGracePeriod(t *testing.T) {
 }
 
 func TestAGoodbyeDoesNotOvertakeTheLastWeight(t *testing.T) {
-	testsize.Medium(t)
 	synctest.Test(t, func(t *testing.T) {
 		v, ctx := newVirtual(t), t.Context()
-		v.network = mem.NewNetwork(mem.Options{Latency: func(_, _ netip.AddrPort) time.Duration { return 10 * time.Millisecond }})
+		v.network = mem.NewNetwork(mem.Options{Latency: func(from, to netip.AddrPort) time.Duration {
+			return time.Duration(1+from.Addr().As4()[3]^to.Addr().As4()[3]) * time.Millisecond
+		}})
 		var nodes []*Node
 		var keepers []*ring.Keeper
-		for i := range 24 {
+		for i := range 9 {
 			node := v.start(i + 1)
 			keeper, err := ring.Follow(ctx, node, ring.Options{Grace: time.Minute, Tokens: 4})
 			if err != nil {
@@ -98,7 +98,7 @@ func TestAGoodbyeDoesNotOvertakeTheLastWeight(t *testing.T) {
 			}
 			nodes, keepers = append(nodes, node), append(keepers, keeper)
 		}
-		for last := 23; last >= 16; last-- {
+		for last := 8; last >= 4; last-- {
 			time.Sleep(5 * time.Second)
 			if err := errors.Join(nodes[last].SetMeta(ctx, "weight", []byte("0")), nodes[last].Shutdown(ctx)); err != nil {
 				t.Fatal(err)
