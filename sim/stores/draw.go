@@ -61,7 +61,7 @@ func (d *drawing) shape() {
 		d.Records = 4
 	}
 	if d.Records > 0 && d.Graves > 0 && d.Seed%3 == 0 { // the exceptions of guarantee 2 would apply without graves
-		d.Records, d.Backdate = 1, swarm.Duration(10*time.Minute)
+		d.Records = 1
 	}
 	if d.percent(80) {
 		d.Loss = d.below(40)

@@ -30,11 +30,9 @@ type Plan struct {
 	// that has not.
 	Graves int `json:"graves,omitempty"`
 	// Records is how many records of replaced writes a node keeps for members that may not have
-	// seen those writes. 0 means a limit that no run reaches.
+	// seen those writes. 0 means a limit that no run reaches. If it is 1 and Graves is set, each death also looks
+	// ten minutes older, so that a short run reaches the time after which too many tombstones no longer wait for a dead member.
 	Records int `json:"records,omitempty"`
-	// Backdate makes each death look older by that much. So a short run reaches the time after which
-	// too many tombstones no longer wait for a dead member.
-	Backdate swarm.Duration `json:"backdate,omitempty"`
 	// Together says that writes of one step leave in one packet, as those of a node do; otherwise
 	// each has a packet of its own, which may get lost.
 	Together bool `json:"together,omitempty"`
