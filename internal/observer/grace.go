@@ -9,8 +9,8 @@ import (
 )
 
 // A ring with a grace period keeps a member for a while after it has died or left. The member list says when that happened, even
-// to a node that starts later, so the nodes agree on the end of the period without telling each other. Only a goodbye that
-// reaches a node late, after a pause or a partition, counts there from its arrival.
+// to a node that starts later, so the nodes agree on the end of the period without telling each other. Only a node that was
+// frozen or cut off can have another time, because it learned of the end late, or took the member for dead too early.
 //
 // Invariant: a member that is off the ring stays off until it is live again. The time alone would not ensure that, because
 // a dead member's late goodbye gives it a new time.

@@ -66,6 +66,17 @@ func (p *program) compareGrace(all *differences) {
 	all.compare("a grace period adds only suspects that have just gone", p, describe(plain.With(listed)), describe(plain))
 }
 
+// wentAroundCut reports whether a partition may have kept some nodes from learning in time that a member had gone, or that
+// it was still running. The partition then began before the nodes agreed on its end, or ended too late for them to agree before.
+func (w *world) wentAroundCut(id member.NodeID) bool {
+	for cut := range slices.Chunk(w.cutTimes, 2) {
+		if at := w.stopped[id]; at > cut[0]-ringsAgree && (len(cut) == 1 || at < cut[1]+ringsAgree) {
+			return true
+		}
+	}
+	return false
+}
+
 // checkGraces checks that all nodes keep the same members, with the exceptions of package ring.
 func (w *world) checkGraces(flapping map[member.NodeID]bool) {
 	if w.grace == 0 {
@@ -78,7 +89,7 @@ func (w *world) checkGraces(flapping map[member.NodeID]bool) {
 			sinceEnd := p.Now().Sub(m.Since) - w.grace
 			hasJustEnded := sinceEnd >= 0 && sinceEnd < ringsAgree
 			lacksMetadata := m.State == member.Left && placed.Weight == ring.WeightNormal
-			return !m.Live() && (hasJustEnded || lacksMetadata || (sinceEnd < 0 && w.wentInCut[on.ID]))
+			return !m.Live() && (hasJustEnded || lacksMetadata || (sinceEnd < 0 && w.wentAroundCut(on.ID)))
 		})
 	}
 	var want string

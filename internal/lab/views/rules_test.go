@@ -42,8 +42,8 @@ type world struct {
 	sent     int
 	debts    []debt
 	requests requests
-	// wentInCut says for each member whether its last run ended while some hosts were cut off.
-	wentInCut map[member.NodeID]bool
+	stopped  map[member.NodeID]time.Duration // when each member's last run ended
+	cutTimes []time.Duration                 // when a partition began and ended, by turns
 
 	mu         sync.Mutex
 	broken     map[string]string // the first breach of each rule
@@ -64,7 +64,7 @@ func newWorld(s story) *world {
 	return &world{
 		story: s, broken: map[string]string{},
 		programs: make([]*program, n), inboxes: make([]*inbox, n), crashes: make([]int, n), cutOff: make([]bool, n),
-		isLost: make([]bool, n), requests: requests{calls: map[string]*call{}}, wentInCut: map[member.NodeID]bool{},
+		isLost: make([]bool, n), requests: requests{calls: map[string]*call{}}, stopped: map[member.NodeID]time.Duration{},
 	}
 }
 
@@ -145,7 +145,7 @@ func (w *world) do(s step) {
 	case deeds[s.verb] != nil:
 		deeds[s.verb](p, w.hosts.elapsed().String())
 	default:
-		w.wentInCut[p.Self().ID] = slices.Contains(w.cutOff, true)
+		w.stopped[p.Self().ID] = w.hosts.elapsed()
 		w.programs[s.host], w.cutOff[s.host] = nil, false
 		hasMetMember := p.ready.Load() && p.sawJoin.Load() // the last node of a cluster is ready by itself
 		isStillLost := w.isLost[s.host] && !hasMetMember
@@ -155,6 +155,9 @@ func (w *world) do(s step) {
 		}
 		w.hosts.stop(p, s.verb)
 		p.inbox.noteEnd(p.Now())
+	}
+	if wasCut := len(w.cutTimes)%2 == 1; wasCut != slices.Contains(w.cutOff, true) {
+		w.cutTimes = append(w.cutTimes, w.hosts.elapsed())
 	}
 	w.noteStep()
 	w.wait(s.then)
