@@ -111,10 +111,17 @@ func (p *Peer) CatchUp() {
 		if len(answer) != len(Hash{}) {
 			return
 		}
-		if h := Hash(answer); h != (Hash{}) {
+		if h := Hash(answer); h != (Hash{}) && !p.isAsking() {
 			p.fetch(h, name)
 		}
 	})
+}
+
+// isAsking reports whether a block is being fetched. The last block may then have arrived already, and wait for its parents.
+func (p *Peer) isAsking() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.asking) > 0
 }
 
 // fetch asks for a block: first the member that spoke of it, then others.
