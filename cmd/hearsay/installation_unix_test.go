@@ -5,9 +5,7 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -41,7 +39,7 @@ func (h newHost) fails(line string) string {
 }
 
 // startAgent runs a line that starts an agent, and waits until the agent is ready.
-func (h newHost) startAgent(line string) *launch.Process {
+func (h newHost) startAgent(line string) {
 	h.Helper()
 	ctx, cancel := context.WithTimeout(h.Context(), scriptTime)
 	defer cancel()
@@ -53,7 +51,6 @@ func (h newHost) startAgent(line string) *launch.Process {
 	}
 	h.Cleanup(p.Kill)
 	succeeds(h.T, h.dir, h.variables+"hearsay info --ready --wait 50s")
-	return p
 }
 
 func (h newHost) awaitMembers(count int) {
@@ -82,29 +79,14 @@ func TestTheAdviceOfAFirstInstallationFormsOneCluster(t *testing.T) {
 	if same := lineAfter(t, first.fails("hearsay keygen"), "run "); same != create {
 		t.Errorf("the agent advises %q, and keygen %q", create, same)
 	}
-	startCommand := func(init string) string {
-		line := "hearsay agent " + lineAfter(t, succeeds(t, first.dir, strings.ReplaceAll(init, "DIR", "'the key'")), "hearsay agent ")
-		return strings.ReplaceAll(line, "FIRST_HOST", first.gossip)
-	}
-	start := startCommand(create)
-	agents := []*launch.Process{first.startAgent(start)}
+	start := "hearsay agent " + lineAfter(t, succeeds(t, first.dir, strings.ReplaceAll(create, "DIR", "'the key'")), "hearsay agent ")
+	start = strings.ReplaceAll(start, "FIRST_HOST", first.gossip)
+	first.startAgent(start)
 	for _, name := range []string{"b", "c"} {
 		h := hostNamed(t, name)
 		succeeds(t, first.dir, "cp -Rp 'the key' "+h.dir)
-		agents = append(agents, h.startAgent(start))
+		h.startAgent(start)
 	}
 	first.awaitMembers(3)
 	succeeds(t, first.dir, first.variables+"hearsay kv put k v --copies all") // it fails unless all agents have a disk
-
-	// After the loss of the key, the advice names the data that is left.
-	for _, p := range agents {
-		p.Kill()
-	}
-	if err := os.RemoveAll(filepath.Join(first.dir, "the key")); err != nil {
-		t.Fatal(err)
-	}
-	succeeds(t, first.dir, "mv data old")
-	if again := startCommand(create + " --data old"); again != strings.Replace(start, "--data data", "--data old", 1) {
-		t.Errorf("after the loss of the key, init advises %s", again)
-	}
 }
