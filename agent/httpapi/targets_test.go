@@ -20,10 +20,11 @@ import (
 
 // firingAgent is an agent that is as far with loading, and as stale, as a test says.
 type firingAgent struct {
-	t      *testing.T
-	node   slowNode
-	server *Server
-	age    time.Duration
+	t        *testing.T
+	node     slowNode
+	server   *Server
+	age      time.Duration // of the metadata
+	factsAge time.Duration
 }
 
 func withFiringAgent(t *testing.T, zone string, test func(t *testing.T, s *firingAgent)) {
@@ -40,7 +41,9 @@ func withFiringAgent(t *testing.T, zone string, test func(t *testing.T, s *firin
 		defer c.Close()
 		s.server = New(Config{
 			Node: n, Agent: seedsByCommand{newFake()}, Catalog: c, MessageMax: 100, Logger: discard, Metrics: http.NotFoundHandler(),
-			Freshness: func() hearsay.Freshness { return hearsay.Freshness{MetaAge: s.age, MetaCause: hearsay.StaleMinority} },
+			Freshness: func() hearsay.Freshness {
+				return hearsay.Freshness{Age: s.factsAge, Cause: hearsay.StaleMinority, MetaAge: s.age, MetaCause: hearsay.StaleMinority}
+			},
 		})
 		test(t, s)
 	})
@@ -125,6 +128,18 @@ func TestAnEventWaitsForAnAgentThatIsAlmostLoaded(t *testing.T) {
 		time.AfterFunc(catalogueWait/2, func() { s.node.states <- nil })
 		if got := s.outcome("PUT /v1/event/fire/deploy?service=web"); got != "sent" {
 			t.Errorf("the event is %s", got)
+		}
+	})
+}
+
+func TestAnEventThatMayNotReachItsReceiversGetsAWarning(t *testing.T) {
+	withFiringAgent(t, "", func(t *testing.T, s *firingAgent) {
+		s.load(nil)
+		s.factsAge = time.Minute
+		for _, filter := range []string{"", "node=^web-", "node=^b$"} {
+			if got := s.outcome("PUT /v1/event/fire/deploy?" + filter); got != "warned" {
+				t.Errorf("an event with the filter %q is %s", filter, got)
+			}
 		}
 	})
 }
