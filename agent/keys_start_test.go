@@ -5,10 +5,13 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/internal/ringfiles"
 	"github.com/hearsay-gossip/hearsay/rotation"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -66,4 +69,36 @@ func TestAnAgentThatWaitsForAMemberSaysSo(t *testing.T) {
 	check(true)
 	must(t, os.Remove(filepath.Join(cfg.DataDir, ringfiles.MemoFile))) // the remedy
 	check(false)
+}
+
+func TestMembersThatMissedARotationTogetherReportTheKey(t *testing.T) {
+	testsize.Slow(t)
+	first := start(t, config("first", secret(t)))
+	without := rotation.Members{"b", "c"}
+	var skipped []Config
+	for _, name := range []string{"second", "third", "b", "c"} {
+		cfg := config(name, t.TempDir())
+		cfg.DataDir, cfg.Seeds = t.TempDir(), []string{first.node.Self().Addr.String()}
+		must(t, seal.ReplaceRing(cfg.SecretDir, first.keys.Ring()))
+		a := start(t, cfg)
+		must(t, a.node.WaitReady(t.Context()))
+		if slices.Contains(without, name) {
+			stop(t, a)
+			skipped = append(skipped, cfg)
+		}
+	}
+	old := first.keys.Ring().Primary()
+	step, err := first.keys.Install(t.Context(), rotation.KeyID{}, without)
+	must(t, err)
+	_, err = first.keys.Use(t.Context(), step.Key, without)
+	must(t, err)
+	_, err = first.keys.Remove(t.Context(), old, without)
+	must(t, err)
+
+	b := start(t, skipped[0])
+	skipped[1].Seeds = append(skipped[1].Seeds, b.node.Self().Addr.String())
+	start(t, skipped[1])
+	awaitSight(t, b, func(s *problem.Sight) bool {
+		return len(b.node.AvailableMembers()) == 2 && s.LackedKey == step.Key.String()
+	})
 }
