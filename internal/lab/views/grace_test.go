@@ -21,7 +21,7 @@ func (p *program) followGrace(follow follower) {
 			is, stays := after.Member(was.ID)
 			switch {
 			case !known:
-			case !stays && ((p.isInGrace(&m) && !p.wentWithNamesake(&m)) || (m.Live() && !m.Flapping)) && was.Weight != ring.WeightNormal:
+			case !stays && (p.mustBeKept(&m) || (m.Live() && !m.Flapping)) && was.Weight != ring.WeightNormal:
 				p.breach("a member keeps its keys during its grace period", m.Name, "is", m.State, "for", p.Now().Sub(m.Since))
 			case !stays:
 				dropped[m.ID] = m
@@ -43,6 +43,12 @@ func (p *program) followGrace(follow follower) {
 
 func (p *program) isInGrace(m *hearsay.Member) bool {
 	return !m.Live() && m.Standing != member.Replaced && p.Now().Sub(m.Since) < p.w.grace
+}
+
+// mustBeKept reports whether a member is in its grace period, and no exception applies. A node that has held a member
+// through a partition may have counted the period from a false death.
+func (p *program) mustBeKept(m *hearsay.Member) bool {
+	return p.isInGrace(m) && !p.wentWithNamesake(m) && (m.State != member.Left || !p.w.wentAroundCut(m.ID))
 }
 
 // wentWithNamesake reports whether another member of the same name went within ten seconds of a member.
@@ -69,6 +75,8 @@ func (p *program) compareGrace(all *differences) {
 // wentAroundCut reports whether a partition may have kept some nodes from learning in time that a member had gone, or that
 // it was still running. The partition then began before the nodes agreed on its end, or ended too late for them to agree before.
 func (w *world) wentAroundCut(id member.NodeID) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	for cut := range slices.Chunk(w.cutTimes, 2) {
 		if at := w.stopped[id]; at > cut[0]-ringsAgree && (len(cut) == 1 || at < cut[1]+ringsAgree) {
 			return true

@@ -42,13 +42,13 @@ type world struct {
 	sent     int
 	debts    []debt
 	requests requests
-	stopped  map[member.NodeID]time.Duration // when each member's last run ended
-	cutTimes []time.Duration                 // when a partition began and ended, by turns
 
 	mu         sync.Mutex
-	broken     map[string]string // the first breach of each rule
-	changed    time.Duration     // the time of the last step, or of the expiry of a hold
-	hasExpired bool              // whether a hold has expired since the last step
+	broken     map[string]string               // the first breach of each rule
+	changed    time.Duration                   // the time of the last step, or of the expiry of a hold
+	hasExpired bool                            // whether a hold has expired since the last step
+	stopped    map[member.NodeID]time.Duration // when each member's last run ended
+	cutTimes   []time.Duration                 // when a partition began and ended, by turns
 }
 
 // debt is a broadcast that an inbox must get, unless it gets a marker or the sender stops.
@@ -80,6 +80,15 @@ func (w *world) noteStep() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.changed, w.hasExpired = w.hosts.elapsed(), false
+	if wasCut := len(w.cutTimes)%2 == 1; wasCut != slices.Contains(w.cutOff, true) {
+		w.cutTimes = append(w.cutTimes, w.changed)
+	}
+}
+
+func (w *world) noteStop(id member.NodeID) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stopped[id] = w.hosts.elapsed()
 }
 
 // noteEndOfHold counts the end of a hold as a change, but only at the first node, which the others must follow in time.
@@ -145,7 +154,7 @@ func (w *world) do(s step) {
 	case deeds[s.verb] != nil:
 		deeds[s.verb](p, w.hosts.elapsed().String())
 	default:
-		w.stopped[p.Self().ID] = w.hosts.elapsed()
+		w.noteStop(p.Self().ID)
 		w.programs[s.host], w.cutOff[s.host] = nil, false
 		hasMetMember := p.ready.Load() && p.sawJoin.Load() // the last node of a cluster is ready by itself
 		isStillLost := w.isLost[s.host] && !hasMetMember
@@ -155,9 +164,6 @@ func (w *world) do(s step) {
 		}
 		w.hosts.stop(p, s.verb)
 		p.inbox.noteEnd(p.Now())
-	}
-	if wasCut := len(w.cutTimes)%2 == 1; wasCut != slices.Contains(w.cutOff, true) {
-		w.cutTimes = append(w.cutTimes, w.hosts.elapsed())
 	}
 	w.noteStep()
 	w.wait(s.then)
