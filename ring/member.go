@@ -81,6 +81,10 @@ type Options struct {
 	// seconds, as in a crash loop without a disk, neither gets a grace period. Grace never brings back a member that is
 	// already off the ring.
 	//
+	// Keys also move in two other cases. If a member is declared dead twice within minutes, and returns without a restart, it is
+	// flapping, and the others drop it for at least a minute. And after all nodes have stopped, the ring begins with the
+	// members that have returned.
+	//
 	// Only [Follow] and [Of] support Grace, and only for a real or simulated node itself, not for a type that wraps a node.
 	//
 	// A node that starts after a member has left cannot know that member's zone and weight, not even a weight of 0, and so

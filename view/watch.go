@@ -64,7 +64,8 @@ func (k ChangeKind) String() string {
 //
 // Nothing is queued for a slow reader. If a key has changed several times since the reader last
 // looked, one change has its present value. The changes of one writer come in the order in which
-// it made them; the present facts come in the order of their keys.
+// it made them; the present facts come in the order of their keys. After a restart or a partition, a
+// reader can get the end of a key that it has never seen, and an expiry can arrive as a [ChangeDeleted].
 //
 // The sequence is for one consumer. A second range over it continues where the first stopped. On
 // a simulated node no time passes while a caller waits, so the sequence ends when nothing is
