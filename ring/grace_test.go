@@ -191,6 +191,18 @@ func TestNodesAgreeOnTheLastWeightOfAMemberThatLeaves(t *testing.T) {
 	}
 }
 
+func TestAWeightThatKeepsChangingDoesNotHoldUpAShutdown(t *testing.T) {
+	l := newGraceLab(t, 3, ring.Options{})
+	l.setMeta(2, "weight", "300")
+	l.leave(2)
+	l.Advance(900 * time.Millisecond)
+	l.setMeta(2, "weight", "400")
+	l.Advance(500 * time.Millisecond)
+	if m, _ := l.Node(0).LookupID(l.Node(2).ID()); m.State != member.Left {
+		t.Errorf("the member is %v", m.State)
+	}
+}
+
 // Which of two namesakes is declared dead last is up to chance, and can differ from node to node.
 func TestNamesakesThatGoTogetherGetNoGrace(t *testing.T) {
 	l := newGraceLab(t, 5, ring.Options{})

@@ -75,11 +75,13 @@ type Options struct {
 	// member counts as a suspect and has a stand-in, and if it returns with its ID, no key moves. Choose more than a restart
 	// takes. The price is that the keys of a member that stays away have one copy fewer for that long.
 	//
-	// A member gets no grace period if it has the weight 0, so drain a member before you remove it for good. A node that
-	// follows such a ring delays its goodbye until a new zone or weight has had a second to spread. The period ends early
-	// when another member takes its name, or when it is retired or forgotten. If two members with one name go within ten
-	// seconds, as in a crash loop without a disk, neither gets a grace period. Grace never brings back a member that is
-	// already off the ring.
+	// A member gets no grace period if it has the weight 0, so drain a member before you remove it for good. A goodbye can
+	// overtake a new zone or weight, so Shutdown waits until the value has had a second to spread. It does so only on a node
+	// that itself follows a ring with a grace period; on other nodes, wait that second yourself.
+	//
+	// The period ends early when another member takes the member's name, or when the member is retired or forgotten. If two
+	// members with one name go within about ten seconds, as in a crash loop without a disk, neither gets a grace period.
+	// Grace never brings back a member that is already off the ring.
 	//
 	// Keys also move in two other cases. If a member is declared dead twice within minutes, and returns without a restart, it is
 	// flapping, and the others drop it for at least a minute. And after all nodes have stopped, the ring begins with the

@@ -181,12 +181,17 @@ func (n *Node) Ask(ctx context.Context, q Query, each func(Answer), done func())
 }
 
 // Shutdown leaves the cluster, and closes the node a second later, as time passes. Like [Node.Leave], it does
-// not wait for unsent data. Like a real node, it delays the goodbye for a new zone or weight, if a ring has a grace period.
-func (n *Node) Shutdown(ctx context.Context) error {
+// not wait for unsent data. Unlike Leave, it delays the goodbye for a new zone or weight, as a real node does if it follows
+// a ring with a grace period.
+func (n *Node) Shutdown(context.Context) error {
 	if delay := n.observer.GoodbyeDelay(n.wall()); delay > 0 && n.usable() == nil {
-		n.After(delay, func() { _ = n.Shutdown(ctx) })
+		n.After(delay, func() { _ = n.leaveAndClose() })
 		return nil
 	}
+	return n.leaveAndClose()
+}
+
+func (n *Node) leaveAndClose() error {
 	err := n.Leave()
 	if err == nil {
 		n.After(time.Second, func() { _ = n.Close() }) // it is running

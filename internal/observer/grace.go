@@ -94,8 +94,9 @@ func (o *Observer) applyGrace(now time.Time, keys placement.Keys, before, table 
 
 // closeCall exceeds the time by which nodes differ on when a member went. Of the gone members with one name, all but the
 // last one count as replaced. In a crash loop two can be declared dead at once, and nodes then disagree on which was the
-// last. So the last one gets a grace period only if it went at least this much later.
-const closeCall = 10 * time.Second
+// last. So the last one gets a grace period only if it went at least this much later. Nodes can still disagree if the
+// distance is almost exactly this time, which is therefore no round number that a supervisor or a test would use.
+const closeCall = 9731 * time.Millisecond
 
 // lastReplaced returns for each name when the last of its replaced members went.
 func lastReplaced(m *core.Machine) map[member.Name]member.Time {

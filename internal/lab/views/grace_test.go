@@ -21,7 +21,7 @@ func (p *program) followGrace(follow follower) {
 			is, stays := after.Member(was.ID)
 			switch {
 			case !known:
-			case !stays && (p.mustBeKept(&m) || (m.Live() && !m.Flapping)) && was.Weight != ring.WeightNormal:
+			case !stays && (p.mustBeKept(&m, was) || (m.Live() && !m.Flapping)) && was.Weight != ring.WeightNormal:
 				p.breach("a member keeps its keys during its grace period", m.Name, "is", m.State, "for", p.Now().Sub(m.Since))
 			case !stays:
 				dropped[m.ID] = m
@@ -47,8 +47,9 @@ func (p *program) isInGrace(m *hearsay.Member) bool {
 
 // mustBeKept reports whether a member is in its grace period, and no exception applies. A node that has held a member
 // through a partition may have counted the period from a false death.
-func (p *program) mustBeKept(m *hearsay.Member) bool {
-	return p.isInGrace(m) && !p.wentWithNamesake(m) && (m.State != member.Left || !p.w.wentAroundCut(m.ID))
+func (p *program) mustBeKept(m *hearsay.Member, was ring.Member) bool {
+	wasHeld := was.State == member.Suspect && m.State == member.Left && p.w.wentAroundCut(m.ID)
+	return p.isInGrace(m) && !p.wentWithNamesake(m) && !wasHeld
 }
 
 // wentWithNamesake reports whether another member of the same name went within ten seconds of a member.
@@ -78,7 +79,7 @@ func (w *world) wentAroundCut(id member.NodeID) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for cut := range slices.Chunk(w.cutTimes, 2) {
-		if at := w.stopped[id]; at > cut[0]-ringsAgree && (len(cut) == 1 || at < cut[1]+ringsAgree) {
+		if at, hasStopped := w.stopped[id]; hasStopped && at > cut[0]-ringsAgree && (len(cut) == 1 || at < cut[1]+ringsAgree) {
 			return true
 		}
 	}
