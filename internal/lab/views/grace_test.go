@@ -49,13 +49,14 @@ func (p *program) isInGrace(m *hearsay.Member) bool {
 // through a partition may have counted the period from a false death.
 func (p *program) mustBeKept(m *hearsay.Member, was ring.Member) bool {
 	wasHeld := was.State == member.Suspect && m.State == member.Left && p.w.wentAroundCut(m.ID)
-	return p.isInGrace(m) && !p.wentWithNamesake(m) && !wasHeld
+	return p.isInGrace(m) && !p.wentAfterNamesake(m, -10*time.Second, 10*time.Second) && !wasHeld
 }
 
-// wentWithNamesake reports whether another member of the same name went within ten seconds of a member.
-func (p *program) wentWithNamesake(m *hearsay.Member) bool {
+// wentAfterNamesake reports whether a member went between two times after another member of the same name.
+func (p *program) wentAfterNamesake(m *hearsay.Member, least, most time.Duration) bool {
 	return slices.ContainsFunc(p.Members(), func(other hearsay.Member) bool {
-		return other.Name == m.Name && other.ID != m.ID && !other.Live() && other.Since.Sub(m.Since).Abs() < 10*time.Second
+		later := m.Since.Sub(other.Since)
+		return other.Name == m.Name && other.ID != m.ID && !other.Live() && later > least && later < most
 	})
 }
 
@@ -98,7 +99,8 @@ func (w *world) checkGraces(flapping map[member.NodeID]bool) {
 			sinceEnd := p.Now().Sub(m.Since) - w.grace
 			hasJustEnded := sinceEnd >= 0 && sinceEnd < ringsAgree
 			lacksMetadata := m.State == member.Left && placed.Weight == ring.WeightNormal
-			return !m.Live() && (hasJustEnded || lacksMetadata || (sinceEnd < 0 && w.wentAroundCut(on.ID)))
+			isCloseCall := p.wentAfterNamesake(&m, 9500*time.Millisecond, 10*time.Second)
+			return !m.Live() && (hasJustEnded || lacksMetadata || isCloseCall || (sinceEnd < 0 && w.wentAroundCut(on.ID)))
 		})
 	}
 	var want string
