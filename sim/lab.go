@@ -188,8 +188,8 @@ func (l *Lab) Start(i int, contacts ...int) *Node {
 		}
 	}
 	n := &Node{lab: l, index: i}
-	if last := l.nodes[i]; last != nil && l.cluster.nodes[i].unclean {
-		n.marker = markerAfter(&last.marker)
+	if l.cluster.nodes[i].unclean {
+		n.marker = markerAfter(&l.nodes[i].marker)
 	}
 	n.placed = placement.NewHook(n, placements{n})
 	l.nodes[i], l.cluster.nodes[i].app = n, n
