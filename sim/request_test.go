@@ -226,3 +226,86 @@ func TestACallerThatTakesNoRepliesIsRefused(t *testing.T) {
 		t.Errorf("another member got %d bytes, %v", len(answer), err)
 	}
 }
+
+func TestARequestThatCannotWaitOrHasEndedIsNotSent(t *testing.T) {
+	lab, ctx := New(t, Options{Nodes: 3, Seed: 1}), t.Context()
+	to := lab.Node(0)
+	to.Questions()
+	to.After(0, func() { _, _ = to.Request(ctx, to.ID(), "of a handler", nil) })
+	ended, end := context.WithCancel(ctx)
+	end()
+	var results []error
+	note := func(_ []byte, err error) { results = append(results, errors.Unwrap(err)) }
+	lab.Node(1).RequestFunc(ended, to.ID(), "with an ended context", nil, note)
+	lab.Advance(time.Second)
+	_ = lab.Node(2).Leave()
+	lab.Node(2).RequestFunc(ctx, to.ID(), "after a goodbye", nil, note)
+	lab.Advance(time.Second)
+	_ = lab.Node(2).Close()
+	lab.Node(2).RequestFunc(ctx, to.ID(), "of a closed node", nil, note)
+	lab.Advance(time.Second)
+	if want := []error{context.Canceled, ErrLeft, ErrClosed}; !slices.Equal(results, want) {
+		t.Errorf("got %v, want %v", results, want)
+	}
+	for _, q := range to.Questions() {
+		t.Errorf("the request %s was sent", q.Topic)
+	}
+}
+
+func TestACanceledRequestIsNotRepeated(t *testing.T) {
+	lab := New(t, Options{Nodes: 2, Seed: 1})
+	from, to := lab.Node(0), lab.Node(1)
+	to.Questions()
+	ctx, cancel := context.WithCancel(t.Context())
+	lab.Cut([]int{0}, []int{1})
+	lab.After(100*time.Millisecond, cancel)
+	if _, err := from.Request(ctx, to.ID(), "job", nil); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+	lab.Heal()
+	lab.Advance(view.QueryTimeout)
+	if questions := to.Questions(); len(questions) > 0 {
+		t.Errorf("the member got %v", questions)
+	}
+}
+
+func TestACallbackGetsNoAnswerAfterTheEndOfItsContext(t *testing.T) {
+	lab := New(t, Options{Nodes: 2, Seed: 1})
+	lab.Node(1).HandleQueries(t.Context(), "", echoHandler)
+	ctx, cancel := context.WithCancel(t.Context())
+	var results []string
+	note := func(answer []byte, err error) {
+		results = append(results, fmt.Sprintf("%s %v", answer, errors.Unwrap(err)))
+	}
+	lab.Node(0).RequestFunc(ctx, lab.Node(1).ID(), "job", []byte("first"), note)
+	lab.Advance(time.Second)
+	lab.Node(0).RequestFunc(ctx, lab.Node(1).ID(), "job", []byte("second"), note)
+	cancel()
+	lab.Advance(time.Second)
+	if want := []string{"first <nil>", " context canceled"}; !slices.Equal(results, want) {
+		t.Errorf("got %q, want %q", results, want)
+	}
+}
+
+func TestAHandlerGetsNoQuestionOfAnotherTopicOrAfterItsEnd(t *testing.T) {
+	lab, ctx := New(t, Options{Nodes: 2, Seed: 1}), t.Context()
+	from, to := lab.Node(0), lab.Node(1)
+	second, end := context.WithCancel(ctx)
+	unwanted := func(_ context.Context, q Question) ([]byte, error) {
+		t.Errorf("a handler got %+v", q)
+		return nil, nil
+	}
+	to.HandleQueries(ctx, "other", unwanted)
+	to.HandleQueries(ctx, "job", func(context.Context, Question) ([]byte, error) {
+		end()
+		return nil, errors.New("not mine")
+	})
+	to.HandleQueries(second, "job", unwanted)
+	if _, err := from.Request(ctx, to.ID(), "job", nil); !errors.Is(err, view.ErrHandlerFailed) {
+		t.Errorf("got %v", err)
+	}
+	if _, err := from.Query(ctx, Query{Topic: "job"}); err != nil {
+		t.Fatal(err)
+	}
+	lab.Advance(time.Second)
+}

@@ -300,3 +300,101 @@ func TestANodeCanAskItselfWhileItSubscribes(t *testing.T) {
 		})
 	})
 }
+
+func TestARequestWaitsAtMostAnHour(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtual(t).start(1, func(c *Config) { c.Timing = Config{}.Timing })
+		n.HandleQueries(t.Context(), "job", hanging)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Hour)
+		defer cancel()
+		if _, took, err := requestIn(ctx, n, n, "job", nil); !errors.Is(err, context.DeadlineExceeded) || took != time.Hour {
+			t.Errorf("%v after %v", err, took)
+		}
+	})
+}
+
+func TestRequestFuncCopiesThePayload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newVirtual(t).cluster(2)
+		nodes[1].HandleQueries(t.Context(), "echo", echoing)
+		answers, payload := make(chan string), make([]byte, 1)
+		for i := range byte(20) {
+			payload[0] = i
+			nodes[0].RequestFunc(t.Context(), nodes[1].Self().ID, "echo", payload, func(answer []byte, _ error) { answers <- string(answer) })
+		}
+		distinct := map[string]bool{}
+		for range 20 {
+			distinct[<-answers] = true
+		}
+		if len(distinct) != 20 {
+			t.Errorf("20 requests had %d different payloads", len(distinct))
+		}
+	})
+}
+
+func TestARequestIsNotSentAfterTheEndOfItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newVirtual(t)
+		var isCut atomic.Bool
+		v.network = mem.NewNetwork(mem.Options{Lose: func(_, _ netip.AddrPort, _ []byte) bool { return isCut.Load() }})
+		nodes := v.cluster(2)
+		nodes[1].HandleQueries(t.Context(), "", func(_ context.Context, q Question) ([]byte, error) {
+			t.Errorf("the request that was canceled %s has arrived", q.Topic)
+			return nil, nil
+		})
+		ctx, cancel := context.WithCancel(t.Context())
+		check := func(from *Node, topic string) {
+			if _, _, err := requestIn(ctx, from, nodes[1], topic, nil); !errors.Is(err, context.Canceled) {
+				t.Errorf("canceled %s: %v", topic, err)
+			}
+		}
+		isCut.Store(true)
+		time.AfterFunc(time.Millisecond, cancel)
+		check(nodes[0], "during a cut")
+		isCut.Store(false)
+		for range 40 {
+			synctest.Wait()
+			check(nodes[1], "in advance") // a request to the node itself cannot be withdrawn
+		}
+		time.Sleep(QueryTimeout)
+	})
+}
+
+func TestARequestEndsAtTheDeathOfItsMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newVirtual(t)
+		var isCut atomic.Bool // only a timer then ends the suspicion, and no packet follows it
+		v.network = mem.NewNetwork(mem.Options{
+			Lose:   func(_, _ netip.AddrPort, _ []byte) bool { return isCut.Load() },
+			Ignore: func(_, _ netip.AddrPort) bool { return isCut.Load() },
+		})
+		nodes := v.cluster(2)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		nodes[1].HandleQueries(ctx, "job", hanging)
+		died := make(chan time.Time, 1)
+		nodes[0].HandleEvents(ctx, func(_ context.Context, e Event) {
+			if e.Kind == Died {
+				died <- time.Now()
+			}
+		})
+		time.AfterFunc(time.Second, func() {
+			isCut.Store(true)
+			closeNode(t, nodes[1])
+		})
+		_, _, err := requestIn(ctx, nodes[0], nodes[1], "job", nil)
+		if ended := time.Now(); !errors.Is(err, ErrGone) || ended.After(<-died) {
+			t.Errorf("the request has ended late, or with the wrong error: %v", err)
+		}
+	})
+}
+
+func TestAHandlerWithoutATopicGetsAllRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtual(t).start(1)
+		n.HandleQueries(t.Context(), "", echoing)
+		if answer, _, err := requestIn(t.Context(), n, n, "any", []byte("hello")); answer != "hello" {
+			t.Errorf("%q, %v", answer, err)
+		}
+	})
+}
