@@ -207,3 +207,55 @@ func TestStartNodeSaysWhatIsWrong(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedStartNodeClosesItsTransport(t *testing.T) {
+	keys, damaged := t.TempDir(), t.TempDir()
+	if err := errors.Join(seal.WriteRing(keys, seal.DevRing("test")), os.WriteFile(filepath.Join(damaged, seal.RingFile), []byte("junk"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	network := mem.NewNetwork(mem.Options{})
+	for want, cfg := range map[string]hearsay.Config{
+		seal.ErrKeyFile.Error(): {Name: "n", DataDir: damaged},
+		"name":                  {Name: strings.Repeat("n", 1000)},
+	} {
+		place, err := network.Listen(addrOf(0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		cfg.Transport, cfg.Logger = place, slog.New(slog.DiscardHandler)
+		if _, _, err := StartNode(t.Context(), cfg, keys); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		again, err := network.Listen(addrOf(0))
+		if err != nil {
+			t.Fatalf("after the error %q: %v", want, err)
+		}
+		_ = again.Close()
+	}
+}
+
+func TestANodeThatCannotSaveAKeyNamesItsOwnSetting(t *testing.T) {
+	keys := t.TempDir()
+	if err := seal.WriteRing(keys, seal.DevRing("test")); err != nil {
+		t.Fatal(err)
+	}
+	files, err := loadFiles(new(hearsay.Config), keys)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files.WriteKey = func(string, func() error) error { return fs.ErrPermission } // permissions do not stop root
+	if err := files.Save(seal.DevRing("other")); !strings.Contains(fmt.Sprint(err), "set Config.DataDir") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestCloseWaitsForTheKeyring(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, began := startPrograms(t, 1, false)[0], time.Now()
+		p.keyring.running.Go(func() { time.Sleep(time.Hour) }) // it stands for a save on a slow disk
+		p.check(p.node.Close())
+		if took := time.Since(began); took < time.Hour {
+			t.Errorf("the data directory was unlocked after %v", took)
+		}
+	})
+}
