@@ -162,3 +162,39 @@ func TestASimulatedMarkerDoesNotRenewItself(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyASimulatedStartAfterACrashHasAMarker(t *testing.T) {
+	lab, got := sim.New(t, sim.Options{Nodes: 2, Seed: 1, KeepDisk: true}), ""
+	lab.OnStart(func(n *sim.Node) { n.OnMessage(func(Message) { got += "first " }) })
+	lab.Restart(1).OnMessage(func(Message) { got += "late " })
+	lab.Advance(time.Minute)
+	_ = lab.Node(1).Close()
+	lab.Start(1)
+	lab.Advance(time.Minute)
+	if got != "first " {
+		t.Errorf("the handlers that got a marker are %q, want only the first after the crash", got)
+	}
+}
+
+// LatestMessages has no markers, so its reader would take one for an empty message.
+func TestLatestMessagesBeginWithoutAMarker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, dir := newVirtual(t), t.TempDir()
+		for range 2 {
+			n := v.start(1, func(c *Config) {
+				c.DataDir, c.Epoch = dir, 0
+				c.Subscribe = func(n *Node) {
+					messages := n.LatestMessages(t.Context())
+					go func() {
+						for m := range messages {
+							t.Errorf("got %+v", m)
+						}
+					}()
+				}
+			})
+			time.Sleep(time.Second)
+			dir = crashImage(t, dir)
+			closeNode(t, n)
+		}
+	})
+}
