@@ -104,3 +104,193 @@ func TestCrashedMembersAreDisputed(t *testing.T) {
 		t.Errorf("%v are disputed when nobody can hold them any more", g.disputed)
 	}
 }
+
+// guarded is a guard with its members, which all begin alive.
+type guarded struct {
+	Guard
+	t       *testing.T
+	members []*Member
+	now     time.Time
+}
+
+func newGuarded(t *testing.T, size int) *guarded {
+	g := &guarded{t: t, now: time.Unix(1e9, 0)}
+	for i := range size {
+		g.members = append(g.members, &Member{ID: member.NodeID{byte(i)}})
+		g.set(member.Alive, i)
+	}
+	return g
+}
+
+// set gives some members a state from now on.
+func (g *guarded) set(state member.State, who ...int) {
+	for _, i := range who {
+		m := g.members[i]
+		m.State, m.Since, m.Standing, m.Unreachable = state, g.now, census.Signs{State: state}.Standing(), false
+	}
+}
+
+func (g *guarded) wait(d time.Duration) { g.now = g.now.Add(d) }
+
+// verdict is the result of a look.
+type verdict struct {
+	changed    bool
+	held, lost int
+	left       time.Duration // until the suspicion ends
+}
+
+func (g *guarded) expect(want verdict) {
+	g.t.Helper()
+	changed, end := g.Look(g.now, slices.Values(g.members))
+	got := verdict{changed: changed, held: g.Held(), lost: g.Lost()}
+	if !end.IsZero() {
+		got.left = end.Sub(g.now)
+	}
+	if got != want {
+		g.t.Fatalf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestANegativeShareHoldsNobody(t *testing.T) {
+	g := newGuarded(t, 4)
+	g.Share = -1
+	g.set(member.Dead, 1, 2, 3)
+	g.expect(verdict{})
+}
+
+func TestAMemberThatWasLeftOutOfDiscoveryIsNotHeld(t *testing.T) {
+	for name, leaveOut := range map[string]func(*Member){
+		"flapping":  func(m *Member) { m.Flapping = true },
+		"abandoned": func(m *Member) { m.Abandoned = true },
+		"replaced":  func(m *Member) { m.State, m.Standing = member.Dead, member.Replaced },
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newGuarded(t, 4)
+			leaveOut(g.members[0])
+			g.expect(verdict{})
+			g.set(member.Dead, 0, 1)
+			g.expect(verdict{changed: true, held: 1, lost: 2, left: GuardLimit})
+		})
+	}
+}
+
+func TestEachChangeOfTheVerdictIsReported(t *testing.T) {
+	g := newGuarded(t, 6)
+	g.set(member.Suspect, 0, 1, 2)
+	g.members[0].Unreachable = true
+	g.expect(verdict{changed: true, lost: 1, left: GuardLimit})
+	g.expect(verdict{lost: 1, left: GuardLimit})
+
+	g.members[1].Unreachable, g.members[1].Abandoned = true, true
+	g.expect(verdict{changed: true, lost: 2, left: GuardLimit})
+	g.set(member.Dead, 1) // it becomes a last resort
+	g.expect(verdict{changed: true, lost: 2, left: GuardLimit})
+	g.set(member.Dead, 0)
+	g.expect(verdict{changed: true, held: 1, lost: 2, left: GuardLimit})
+	g.members[0].Abandoned = true
+	g.expect(verdict{changed: true, lost: 2, left: GuardLimit})
+
+	g.set(member.Alive, 0, 1, 2)
+	g.expect(verdict{changed: true})
+}
+
+func TestAHoldEndsWhenFewMembersHaveBeenMissingForAWhile(t *testing.T) {
+	g := newGuarded(t, 8)
+	g.set(member.Dead, 0, 1)
+	g.expect(verdict{changed: true, held: 2, lost: 2, left: GuardLimit})
+	g.set(member.Alive, 1)
+	g.expect(verdict{changed: true, held: 1, lost: 1, left: calm})
+	g.set(member.Dead, 1)
+	g.expect(verdict{changed: true, held: 2, lost: 2, left: GuardLimit})
+
+	g.wait(time.Minute)
+	g.set(member.Alive, 1)
+	g.expect(verdict{changed: true, held: 1, lost: 1, left: calm})
+	g.wait(calm)
+	g.expect(verdict{changed: true})
+}
+
+func TestALateReturnDoesNotExtendAHold(t *testing.T) {
+	g := newGuarded(t, 8)
+	g.set(member.Dead, 0, 1)
+	g.expect(verdict{changed: true, held: 2, lost: 2, left: GuardLimit})
+	g.wait(GuardLimit - time.Second)
+	g.set(member.Alive, 1)
+	g.expect(verdict{changed: true, held: 1, lost: 1, left: time.Second})
+}
+
+func TestMembersThatCannotBeHeldDoNotShortenALaterHold(t *testing.T) {
+	for name, earlier := range map[string]func(*guarded){
+		"dead for longer than the limit": func(g *guarded) {
+			g.set(member.Dead, 0, 1)
+			g.wait(GuardLimit)
+		},
+		"dropped": func(g *guarded) {
+			g.members[0].Abandoned, g.members[1].Abandoned = true, true
+			g.set(member.Dead, 0, 1)
+		},
+		"dead since before the end of a suspicion": func(g *guarded) {
+			g.set(member.Dead, 2, 3)
+			g.expect(verdict{changed: true, held: 2, lost: 2, left: GuardLimit})
+			g.set(member.Alive, 2, 3)
+			g.expect(verdict{changed: true})
+			g.set(member.Dead, 0, 1)
+		},
+		"only suspected": func(g *guarded) { g.set(member.Suspect, 0, 1) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newGuarded(t, 6)
+			earlier(g)
+			g.wait(2 * atOnce)
+			g.set(member.Dead, 2, 3)
+			g.expect(verdict{changed: true, held: 2, lost: 2, left: GuardLimit})
+		})
+	}
+}
+
+func TestAMemberIsMissingHoweverLongItHasBeenSuspected(t *testing.T) {
+	g := newGuarded(t, 8)
+	g.set(member.Suspect, 0)
+	g.wait(2 * atOnce)
+	g.set(member.Dead, 1)
+	g.expect(verdict{changed: true, held: 1, lost: 1, left: GuardLimit})
+}
+
+func TestTheShareIsOfTheMembersThatTheLastSuspicionHasLeft(t *testing.T) {
+	g := newGuarded(t, 10)
+	g.set(member.Dead, 0, 1, 2)
+	g.expect(verdict{changed: true, held: 3, lost: 3, left: GuardLimit})
+	g.set(member.Alive, 2)
+	g.expect(verdict{changed: true, held: 2, lost: 2, left: calm})
+	g.wait(calm)
+	g.expect(verdict{changed: true})
+	g.wait(time.Second)
+	g.set(member.Dead, 2, 3)
+	g.expect(verdict{changed: true, held: 2, lost: 2, left: GuardLimit})
+}
+
+func TestTheSameSuspectsCauseOneSuspicion(t *testing.T) {
+	g := newGuarded(t, 4)
+	g.Limit = time.Second
+	g.set(member.Suspect, 0, 1)
+	g.members[0].Unreachable, g.members[1].Unreachable = true, true
+	g.expect(verdict{changed: true, lost: 2, left: time.Second})
+	g.wait(time.Second)
+	g.expect(verdict{changed: true})
+	g.expect(verdict{})
+}
+
+func TestDroppedMembersAreDisputedOnlyWhileManyAreDead(t *testing.T) {
+	g := newGuarded(t, 12)
+	g.members[0].Abandoned, g.members[1].Abandoned = true, true
+	g.set(member.Dead, 0, 1)
+	if g.expect(verdict{}); len(g.disputed) > 0 {
+		t.Errorf("two of twelve members are dead, and %v are disputed", g.disputed)
+	}
+	g.set(member.Left, 8, 9, 10, 11)
+	for range 2 {
+		if g.expect(verdict{}); len(g.disputed) != 2 {
+			t.Errorf("two of eight members are dead, and %v are disputed", g.disputed)
+		}
+	}
+}
