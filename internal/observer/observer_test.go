@@ -1,6 +1,7 @@
 package observer_test
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -287,5 +288,25 @@ func TestAnOldListDoesNotPreventALaterHold(t *testing.T) {
 			c.lose(6, 7)
 			c.requireHeld(t, "n6", "n7")
 		})
+	}
+}
+
+func TestOnlyTheOldestMemberReplacesAListAtOnce(t *testing.T) {
+	c := start(t, 8, 0)
+	c.lose(6)
+	c.Advance(20 * time.Second)
+	c.lose(7)
+	c.Advance(10 * time.Second)
+	author := c.authors[len(c.authors)-1]
+	others := slices.DeleteFunc(sim.Span(0, 6), func(i int) bool { return i == author })
+	oldest := slices.MinFunc(others, func(a, b int) int {
+		x, y := c.Node(a).Self(), c.Node(b).Self()
+		return cmp.Or(cmp.Compare(x.Epoch, y.Epoch), x.ID.Compare(y.ID))
+	})
+	c.authors = nil
+	c.Restart(author)
+	c.Advance(900 * time.Millisecond) // less than the first turn
+	if !slices.Equal(c.authors, []int{oldest}) {
+		t.Errorf("the nodes %v have replaced the list of node %d, want node %d", c.authors, author, oldest)
 	}
 }
