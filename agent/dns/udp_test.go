@@ -99,3 +99,20 @@ func TestAnswersComeFromTheAddressThatWasAsked(t *testing.T) {
 		}
 	}
 }
+
+// The client's address decides what it may see, and whether it gets recursion.
+func TestAWildcardSocketKnowsTheAddressOfItsClient(t *testing.T) {
+	conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	p, own := newPackets(conn), conn.LocalAddr().(*net.UDPAddr).AddrPort()
+	p.wildcard = true // without listening on other addresses
+	if _, err := conn.WriteToUDPAddrPort([]byte("query"), own); err != nil {
+		t.Fatal(err)
+	}
+	if _, from, err := p.read(make([]byte, 16)); err != nil || from.addr != own {
+		t.Errorf("the query is from %v, want %v; %v", from.addr, own, err)
+	}
+}

@@ -69,3 +69,26 @@ func TestLastResortsAreNotPreferred(t *testing.T) {
 		t.Errorf("the zone has %+v", near)
 	}
 }
+
+func TestNoZoneIsPreferredWithoutTheSettingOrInANamedDatacenter(t *testing.T) {
+	zone := ""
+	s, c := serverOf(t, func(cfg *Config) { cfg.PreferredZone = func() string { return zone } })
+	for i, meta := range []map[string]string{{"zone": "a"}, nil} {
+		node := catalog.Node{Name: fmt.Sprint("x", i), Address: fmt.Sprint("10.0.0.", i), Datacenter: "east", Meta: meta}
+		if err := c.RegisterNode(t.Context(), catalog.External{Node: node, Service: &catalog.Service{Name: "web"}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	wantBoth := func(name string) {
+		t.Helper()
+		text, err := s.answer(s.newQuery(new(miekg.Msg).SetQuestion(name+".consul.", miekg.TypeA), false, client))
+		var m miekg.Msg
+		if err != nil || m.Unpack(text) != nil || told(&m) != "NOERROR A 10.0.0.0, A 10.0.0.1" {
+			t.Errorf("%s in zone %q: %s, %v", name, zone, told(&m), err)
+		}
+	}
+	zone = "a"
+	wantBoth("web.service.east")
+	zone, s.cfg.Federation = "", new(federation.Federation) // the second node is then in no zone
+	wantBoth("web.service")
+}

@@ -117,3 +117,15 @@ func TestABackupAndAnExportSayWhatTheTokenMayNotRead(t *testing.T) {
 	})
 	ruledAgent(t, "off", tokens.Off, nil).check([]step{{master, "POST", "/v1/hearsay/kv/restore", whole, 401, "acl off"}})
 }
+
+func TestARestoreWithAPrefixLeavesPreparedQueriesAlone(t *testing.T) {
+	t.Parallel()
+	a := ruledAgent(t, "a", tokens.Off, nil)
+	empty := a.must("GET", "/v1/hearsay/kv/backup", "")
+	a.must("POST", "/v1/query", `{"Name": "db", "Service": {"Service": "db"}}`)
+	a.must("POST", "/v1/hearsay/kv/restore?prefix=app/", empty)
+	a.check([]step{
+		{master, "POST", "/v1/hearsay/kv/restore?prefix=app%00", empty, 400, "zero byte"},
+		{master, "GET", "/v1/query", "", 200, `"db"`},
+	})
+}

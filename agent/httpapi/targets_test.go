@@ -13,6 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
@@ -25,17 +26,20 @@ type firingAgent struct {
 	server   *Server
 	age      time.Duration // of the metadata
 	factsAge time.Duration
+
+	network *mem.Network
 }
 
 func withFiringAgent(t *testing.T, zone string, test func(t *testing.T, s *firingAgent)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		transport, err := mem.NewNetwork(mem.Options{}).Listen(netip.MustParseAddrPort("10.0.0.1:7946"))
+		network := mem.NewNetwork(mem.Options{})
+		transport, err := network.Listen(netip.MustParseAddrPort("10.0.0.1:7946"))
 		check(t, err)
 		n, err := hearsay.Start(t.Context(), hearsay.Config{Name: "a", Zone: zone, Ring: seal.DevRing("test"), Logger: discard, Transport: transport})
 		check(t, err)
 		defer n.Close()
-		s := &firingAgent{t: t, node: slowNode{n, make(chan error)}}
+		s := &firingAgent{t: t, node: slowNode{n, make(chan error)}, network: network}
 		c, err := catalog.Start(catalog.Config{Node: s.node, Logger: discard})
 		check(t, err)
 		defer c.Close()
@@ -140,6 +144,55 @@ func TestAnEventThatMayNotReachItsReceiversGetsAWarning(t *testing.T) {
 			if got := s.outcome("PUT /v1/event/fire/deploy?" + filter); got != "warned" {
 				t.Errorf("an event with the filter %q is %s", filter, got)
 			}
+		}
+	})
+}
+
+// newSeeds is an agent that has not tried all of its seeds yet.
+type newSeeds struct{ Agent }
+
+func (newSeeds) HasNewSeeds() bool { return true }
+
+func TestAnEmptyListIsEnoughOnlyForAnAgentThatMayBeTheFirst(t *testing.T) {
+	withFiringAgent(t, "", func(t *testing.T, s *firingAgent) {
+		s.load(door.Unloaded{Cause: door.ErrEmptyList, Shows: door.ShowsEverything})
+		cfg := s.server.cfg
+		for _, agent := range []Agent{newSeeds{newFake()}, struct{ Agent }{newFake()}} {
+			cfg.Agent = agent
+			s.server = New(cfg)
+			if got := s.outcome("PUT /v1/event/fire/deploy?service=web"); got != "refused" {
+				t.Errorf("%T: the event is %s", agent, got)
+			}
+		}
+	})
+}
+
+func TestAnEventForAnotherZoneWaitsAtAnAgentWithoutAZone(t *testing.T) {
+	withFiringAgent(t, "", func(t *testing.T, s *firingAgent) {
+		transport, err := s.network.Listen(netip.MustParseAddrPort("10.0.0.2:7946"))
+		check(t, err)
+		b, err := hearsay.Start(t.Context(), hearsay.Config{
+			Name: "b", Zone: "east", Seeds: []string{"10.0.0.1:7946"}, Ring: seal.DevRing("test"), Logger: discard, Transport: transport,
+		})
+		check(t, err)
+		defer b.Close()
+		time.Sleep(time.Second)
+		s.load(door.Unloaded{Cause: door.ErrNoSeed})
+		if got := s.outcome("PUT /v1/event/fire/deploy?dc=east"); got != "refused" {
+			t.Errorf("the event is %s", got)
+		}
+	})
+}
+
+func TestADatacenterIsNoZoneInAFederation(t *testing.T) {
+	withFiringAgent(t, "east", func(t *testing.T, s *firingAgent) {
+		cfg := s.server.cfg
+		cfg.Federation = federation.Start(federation.Config{Datacenter: "europe", Node: s.node.Node, Logger: discard})
+		defer cfg.Federation.Close()
+		s.server = New(cfg)
+		s.load(door.Unloaded{Cause: door.ErrNoSeed})
+		if got := s.outcome("PUT /v1/event/fire/deploy?dc=europe"); got != "sent" {
+			t.Errorf("an event for the agent's own datacenter is %s", got)
 		}
 	})
 }

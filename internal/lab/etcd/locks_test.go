@@ -197,3 +197,14 @@ func TestNoEndpointSilentlyMissesStoredKeys(t *testing.T) {
 	plain.await("GET kv/?keys", "", `^200 \["l/newer"\]$`)
 	a.want("GET kv/?keys", "", `^200 \["l/b","l/k"\]$`)
 }
+
+func TestRestoreWithAPrefixLeavesOutTheKeysOfEtcd(t *testing.T) {
+	urls := cluster(t, Options{}).URLs()
+	plain := start(t, config("plain", nil))
+	plain.want("PUT kv/l/k", "", "^200")
+	plain.want("PUT kv/list", "", "^200")
+	backup := plain.want("GET hearsay/kv/backup", "", "l/k").body
+	a := start(t, config("a", urls))
+	a.want("POST hearsay/kv/restore?prefix=l", backup, `^200.*"created":1,.*leaves out the keys below "l/"`)
+	a.want("POST hearsay/kv/restore?prefix=l/", backup, "^400.*stored in etcd")
+}

@@ -134,3 +134,19 @@ func TestAKeyKeepsItsIndexAtAnotherGatewayWhenOnlyItsRequestIsRemembered(t *test
 		t.Errorf("the indexes are %d and %d, and the table has %d items", first, second, len(table.latest))
 	}
 }
+
+// A client of another agent has raised the index of the list beyond that of a value which only a single read has seen.
+func TestAKeyThatHasChangedBackIsNewToAListThatIsAhead(t *testing.T) {
+	table := New(1 << 20)
+	read := func(req Request, c Client, gateway uint64, value string) uint64 {
+		body := encode(t, []api.KVPair{{Key: "a", Value: []byte(value), ModifyIndex: gateway}})
+		_, body = table.Number(birth, req, c, Parse(http.StatusOK, gateway, body, true))
+		return pairsIn(t, body)[0].ModifyIndex
+	}
+	read(Request{}, Client{}, gossiped, "first")
+	single := read(Request{Path: "a", OneKey: true}, Client{}, gossiped+1, "second")
+	read(Request{}, Client{Seen: single + 1, Waited: time.Second}, gossiped, "first")
+	if listed := read(Request{}, Client{}, gossiped+2, "first"); listed <= single {
+		t.Errorf("the list has the index %d, and the value before had %d", listed, single)
+	}
+}
