@@ -224,3 +224,13 @@ func TestCloseEndsReadsAndSendsInProgress(t *testing.T) {
 		}
 	})
 }
+
+// A link-local address needs its zone, which only package net resolves.
+func TestAnAddressWithAZoneIsLeftToPackageNet(t *testing.T) {
+	needIPv6(t)
+	tr := listen(t, "[::1]:0")
+	to := netip.AddrPortFrom(netip.IPv6Loopback().WithZone("lo"), uint16(tr.prompt.local.Port))
+	if done, err := tr.prompt.try(to, []byte("x")); done {
+		t.Errorf("the datagram was sent without its zone: %v", err)
+	}
+}
