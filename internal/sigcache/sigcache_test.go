@@ -61,3 +61,12 @@ func TestConcurrentChecksStoreEachGoodSignatureOnce(t *testing.T) {
 		t.Errorf("the cache has %d signatures, want %d", c.Len(), messages)
 	}
 }
+
+func TestShareUndoesSeparate(t *testing.T) {
+	Separate()
+	own := ForNode()
+	Share()
+	if own == nil || ForNode() != nil {
+		t.Errorf("a node has its own cache: %t after Separate, and %t after Share", own != nil, ForNode() != nil)
+	}
+}
