@@ -194,3 +194,20 @@ func TestADeletionThatMissesAFolderPrintsTheCommandForIt(t *testing.T) {
 		t.Errorf("these keys are left: %q", got)
 	}
 }
+
+func TestARecursiveDeletionMissesNoFolder(t *testing.T) {
+	testsize.Slow(t)
+	m := newTokenMove(t)
+	m.byVariables("hearsay kv put config/a 1")
+	if out := m.byVariables("hearsay kv delete --recurse config"); strings.Contains(out, "deleted nothing") {
+		t.Errorf("got %s", out)
+	}
+}
+
+func TestOnlyARestoreWithAPrefixFailsForLackOfKeys(t *testing.T) {
+	testsize.Slow(t)
+	m := newTokenMove(t)
+	if out := m.byVariables("hearsay kv backup empty.json && hearsay kv restore --keys-only --no-undo empty.json"); !strings.Contains(out, "restored") {
+		t.Errorf("got %s", out)
+	}
+}

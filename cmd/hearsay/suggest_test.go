@@ -1,8 +1,14 @@
 package main
 
 import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
 	"strings"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/client"
 )
 
 func TestConsulsCommandsGetTheirCounterparts(t *testing.T) {
@@ -31,6 +37,8 @@ func TestConsulsCommandsGetTheirCounterparts(t *testing.T) {
 		"members --name a -json":            `unknown flag -json, did you mean "--json"?`,
 		"sim spread -k3 --nodez 5":          `unknown flag --nodez, did you mean`,
 		"members -help":                     `did you mean "--help"?`,
+		"kv put c v -cas":                   "unknown flag -cas; see",
+		"--nonsense":                        "hearsay: unknown flag --nonsense",
 		"members -wan":                      "unknown flag -wan; see",
 		"members --data-dir d":              "unknown flag --data-dir; see",
 		"kv get -recurse config/":           "hearsay kv list PREFIX",
@@ -46,6 +54,36 @@ func TestConsulsCommandsGetTheirCounterparts(t *testing.T) {
 		code := run(&terminal{ctx: t.Context(), stdout: &out, stderr: &out, args: strings.Fields(line)})
 		if code != exitUsage || !strings.Contains(out.String(), want) || strings.Contains(out.String(), `"-h"`) {
 			t.Errorf("hearsay %s: exit code %d, want %q in:\n%s", line, code, want, &out)
+		}
+	}
+}
+
+func TestOnlyTheFirstWordIsTakenForACommandOfConsul(t *testing.T) {
+	var out strings.Builder
+	run(&terminal{ctx: t.Context(), stdout: &out, stderr: &out, args: []string{"members", "watch"}})
+	if !strings.Contains(out.String(), "unexpected argument watch") || strings.Contains(out.String(), consulCommands["watch"]) {
+		t.Errorf("got %s", &out)
+	}
+}
+
+func TestOnlyAMissingAgentWithoutOtherAdviceGetsTheAdviceToStartOne(t *testing.T) {
+	refused := &net.OpError{Op: "dial", Err: errors.New("connection refused")}
+	unavailable := func(cause error) error { return fmt.Errorf("%w: %w", client.ErrUnavailable, cause) }
+	for name, c := range map[string]struct {
+		err     error
+		advised bool
+	}{
+		"no agent":             {unavailable(refused), true},
+		"advice of its own":    {fmt.Errorf("%w\ntry again", unavailable(refused)), false},
+		"another server":       {refused, false},
+		"a broken connection":  {unavailable(&net.OpError{Op: "read", Err: errors.New("connection reset")}), false},
+		"a host that is quiet": {unavailable(&net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}), false},
+		"another error":        {errors.New("no such key"), false},
+	} {
+		var out strings.Builder
+		report(&terminal{ctx: t.Context(), stdout: &out, stderr: &out}, c.err)
+		if strings.Contains(out.String(), startAdvice) != c.advised {
+			t.Errorf("%s: got %s", name, &out)
 		}
 	}
 }
