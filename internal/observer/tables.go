@@ -94,7 +94,7 @@ func (t *tables) noteMember(m *core.Machine, now time.Time, e *core.Event) {
 func (t *tables) endWaits(m *core.Machine, now time.Time) {
 	for id, w := range t.waits {
 		before := *w
-		w.arriving = (w.arriving || !w.grace.IsZero()) && (m.MetaPending(id) || m.MetaOverdue(id))
+		w.arriving = m.MetaPending(id) || m.MetaOverdue(id)
 		if !now.Before(w.grace) {
 			w.grace = time.Time{}
 		}
