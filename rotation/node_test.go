@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -50,6 +51,24 @@ func startPrograms(t *testing.T, size int, readOnly bool) []*program {
 	return all
 }
 
+// busyHost delays each response on an accepted connection, as a host without a free CPU does.
+type busyHost struct{ *mem.Transport }
+
+func (h busyHost) Accept() (net.Conn, error) {
+	conn, err := h.Transport.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return busyConn{conn}, nil
+}
+
+type busyConn struct{ net.Conn }
+
+func (c busyConn) Write(p []byte) (int, error) {
+	time.Sleep(time.Millisecond)
+	return c.Conn.Write(p)
+}
+
 func (p *program) check(err error) {
 	p.t.Helper()
 	if err != nil {
@@ -66,7 +85,7 @@ func (p *program) start() {
 	place, err := p.network.Listen(addrOf(p.index))
 	p.check(err)
 	cfg := hearsay.Local()
-	cfg.Name, cfg.DataDir, cfg.Transport = fmt.Sprint("n", p.index), p.dataDir, place
+	cfg.Name, cfg.DataDir, cfg.Transport = fmt.Sprint("n", p.index), p.dataDir, busyHost{place}
 	cfg.Seeds, cfg.Logger = []string{addrOf(0).String()}, slog.New(slog.DiscardHandler)
 	node, keyring, err := StartNode(p.t.Context(), cfg, p.keyDir)
 	p.check(err)
