@@ -16,6 +16,7 @@ import (
 
 	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
@@ -222,6 +223,40 @@ func TestAHandlerDoesNotRunForACallerThatHasGivenUp(t *testing.T) {
 		time.Sleep(time.Minute)
 		if runs.Load() != 3 {
 			t.Errorf("the handler ran %d times in five seconds", runs.Load())
+		}
+	})
+}
+
+// The member counts the time that the call had left from when it reads the request, as the comment of Node.Request says.
+func TestAMemberThatWasFrozenRunsAHandlerAfterTheCallersDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const timeout, frozenFor = 200 * time.Millisecond, time.Second
+		nodes := newVirtual(t).cluster(2)
+		ran := make(chan time.Time, 1)
+		nodes[1].HandleQueries(t.Context(), "job", func(context.Context, Question) ([]byte, error) {
+			ran <- time.Now()
+			return nil, nil
+		})
+		to := nodes[1].Self().ID
+		go func() {
+			if err := driverOf(nodes[1]).Do(t.Context(), func(*driver.Loop) { time.Sleep(frozenFor) }); err != nil {
+				t.Error(err)
+			}
+		}()
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		defer cancel()
+		if _, err := nodes[0].Request(ctx, to, "job", nil); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("the call ended with %v", err)
+		}
+		deadline := time.Now()
+		select {
+		case at := <-ran:
+			if late := at.Sub(deadline); late != frozenFor-timeout {
+				t.Errorf("the handler ran %v after the deadline, want %v", late, frozenFor-timeout)
+			}
+		case <-time.After(time.Minute):
+			t.Error("the handler did not run")
 		}
 	})
 }
