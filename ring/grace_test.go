@@ -253,6 +253,22 @@ func TestAFlappingMemberGetsNoGrace(t *testing.T) {
 	l.requirePlace(5, "off", 0)
 }
 
+func TestGraceDoesNotSurviveAStopOfAllNodes(t *testing.T) {
+	l := newGraceLab(t, 4, ring.Options{})
+	l.leave(3)
+	l.Advance(time.Second)
+	l.requirePlace(3, "suspect z0 200", 0, 1, 2)
+	for i := range 3 {
+		l.leave(i)
+	}
+	for i := range 3 {
+		l.Restart(i)
+	}
+	l.Advance(grace / 4)
+	l.requirePlace(1, "alive z1 200", 0, 1, 2)
+	l.requirePlace(3, "off", 0, 1, 2)
+}
+
 func TestGraceNeedsANodeItself(t *testing.T) {
 	node, opts := sim.New(t, sim.Options{Nodes: 1, Seed: 1}).Node(0), ring.Options{Grace: grace}
 	_, plain := ring.New(opts, nil)
