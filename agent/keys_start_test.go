@@ -82,6 +82,10 @@ func TestMembersThatMissedARotationTogetherReportTheKey(t *testing.T) {
 		must(t, seal.ReplaceRing(cfg.SecretDir, first.keys.Ring()))
 		a := start(t, cfg)
 		must(t, a.node.WaitReady(t.Context()))
+		awaitSight(t, first, func(*problem.Sight) bool { // a rotation covers the members that this agent lists
+			_, listed := first.node.LookupID(a.node.Self().ID)
+			return listed
+		})
 		if slices.Contains(without, name) {
 			stop(t, a)
 			skipped = append(skipped, cfg)
