@@ -4,6 +4,7 @@
 // Traffic and CPU time include background work, and encryption is off, as it is by default in these programs.
 // Alertmanager asks for round-trip times, which memberlist takes from its probes, and hearsay measures with extra packets.
 // networkdb forwards entries on its own timer, so the library changes only the size of its datagrams.
+// On memberlist its nodes join slowly, so that a run with 100 nodes takes ten minutes.
 package main
 
 import (
