@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
@@ -74,15 +73,6 @@ func TestBadAddressesForHTTP(t *testing.T) {
 		cfg.HTTP = addr
 		if err := cfg.Validate(); err == nil || !strings.Contains(err.Error(), "http") {
 			t.Errorf("%s: %v", addr, err)
-		}
-	}
-}
-
-func TestTheFormerNameOfTheLargestMessageWorks(t *testing.T) {
-	for _, c := range []struct{ now, former, want int }{{0, 1000, 1000}, {2000, 1000, 2000}, {0, 0, hearsay.DefaultMaxMessageSize}} {
-		cfg, err := Config{MaxMessageSize: c.now, MaxEventSize: c.former}.filled()
-		if got := cfg.node().MaxMessageSize; err != nil || got != c.want {
-			t.Errorf("MaxMessageSize %d, MaxEventSize %d: limit %d, %v, want %d", c.now, c.former, got, err, c.want)
 		}
 	}
 }

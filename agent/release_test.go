@@ -86,6 +86,11 @@ var written = map[string]struct {
 		checkKeys(t, a, "a961f441", "abbdc6ae")
 		checkStoredQuery(t, clientOf(t, a))
 	}},
+	"330f329": {"f2111497", func(t *testing.T, a *Agent) {
+		checkServices(t, a)
+		checkKeys(t, a, "68695612", "60660699")
+		checkStoredQuery(t, clientOf(t, a))
+	}},
 }
 
 func TestOnlyItsOwnerGetsTheDataOfARelease(t *testing.T) {

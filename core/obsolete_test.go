@@ -12,12 +12,12 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-const tooOld = "node1 runs release 0.4, which is too old: upgrade it to 0.5 first"
+const tooOld = "node1 runs a release before 0.10, which is too old: upgrade all members to 0.10 first"
 
-// oldRecord returns the record that a node of release 0.4 signs in an epoch.
+// oldRecord returns the record that a node of release 0.9 signs in an epoch.
 func (p person) oldRecord(epoch member.Epoch) *wire.Record {
 	r := p.record(member.Claim{Epoch: epoch, State: member.Alive})
-	r.Protocol = 4
+	r.Protocol = wire.ProtocolOldest - 1
 	r.Signature = p.keys.Sign(r.AppendSigned([]byte(effect.DomainRecord + string(noCluster[:]))))
 	return r
 }

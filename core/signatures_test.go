@@ -276,19 +276,3 @@ func TestWritesThatAreMadeTogetherCostOneVerification(t *testing.T) {
 		}
 	}
 }
-
-func TestWritesTravelSinglyBesideAMemberThatMissesGapsBeforeRanges(t *testing.T) {
-	n := &mesh{t: t}
-	n.add(5)
-	n.join(n.add(0), 0)
-	n.run(2 * time.Second)
-	old := newPerson(n.add(0))
-	n.step(0, &Receive{From: old.peer(Stream), Payload: payload(old.recordOf(wire.ProtocolOldest, member.Claim{Epoch: 1, State: member.Alive}))})
-	n.step(0, &Put{Key: "a", More: true})
-	n.step(0, &Put{Key: "b"})
-	before := *n.verified[1]
-	n.step(0, Flush{})
-	if got := *n.verified[1] - before; got != 2 {
-		t.Errorf("%d verifications, want one for each write", got)
-	}
-}

@@ -69,7 +69,7 @@ func FuzzPlainOpen(f *testing.F) {
 	f.Add(sealTo(f, a, 0, b, "words"))
 	f.Add(sealTo(f, a, 0, b, ""))
 	f.Add(sealTo(f, testBox(f, 1, 1), 0, b, "sealed"))
-	short := Introduction{PublicKey: [32]byte(b.identity.Public()), Epoch: 1, ShortPlaintext: true}
+	short := Introduction{PublicKey: [32]byte(b.identity.Public()), Epoch: 1}
 	a.Introduce(0, short)
 	f.Add(sealTo(f, a, 0, b, "words"))
 	f.Fuzz(func(t *testing.T, data []byte) {

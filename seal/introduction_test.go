@@ -10,7 +10,7 @@ import (
 // introductionOf returns what the record of a box's node says.
 func introductionOf(b *Box) Introduction {
 	return Introduction{
-		PublicKey: [32]byte(b.identity.Public()), Epoch: member.Epoch(b.epoch.Load()), Anchor: b.Anchor(), Mutual: true,
+		PublicKey: [32]byte(b.identity.Public()), Epoch: member.Epoch(b.epoch.Load()), Anchor: b.Anchor(),
 	}
 }
 
@@ -51,7 +51,6 @@ func TestClaimsRideWhileTheOthersLearnOfANode(t *testing.T) {
 
 func TestClaimsRideWhereTheRecordIsNotEnough(t *testing.T) {
 	for name, change := range map[string]func(a, b *Box, i *Introduction){
-		"it is not mutual":   func(_, _ *Box, i *Introduction) { i.Mutual = false },
 		"a later session":    func(a, b *Box, _ *Introduction) { sealTo(t, a, 0, b, "words"); a.Renew() },
 		"a copy before both": func(a, _ *Box, _ *Introduction) { a.Renew() },
 		"a later epoch":      func(a, b *Box, _ *Introduction) { sealTo(t, a, 0, b, "words"); a.Advance(8) },
@@ -184,13 +183,8 @@ func TestMemberIsDismissed(t *testing.T) {
 	mustRefuse(t, b, 0, packet, Replay)
 }
 
-func TestInsecureBoxNeedsNoIntroduction(t *testing.T) {
-	a, b := testBox(t, 1, 1, insecurely), testBox(t, 2, 1, insecurely)
-	if b.Anchor() != [AnchorSize]byte{} {
+func TestInsecureBoxHasNoAnchor(t *testing.T) {
+	if testBox(t, 1, 1, insecurely).Anchor() != [AnchorSize]byte{} {
 		t.Error("an insecure box has an anchor")
-	}
-	b.Introduce(0, introductionOf(a))
-	if b.peers.count != 0 {
-		t.Error("an insecure box remembers a peer")
 	}
 }

@@ -74,9 +74,9 @@ func TestPlainAndSealedPacketsDoNotMix(t *testing.T) {
 	}
 }
 
-func TestShortPacketsGoOnlyToMembersThatReadThem(t *testing.T) {
+func TestShortPacketsGoOnlyToMembers(t *testing.T) {
 	a, b := testBox(t, 1, 1, insecurely), testBox(t, 2, 1, insecurely)
-	record := Introduction{PublicKey: [32]byte(b.identity.Public()), Epoch: 1, ShortPlaintext: true}
+	record := Introduction{PublicKey: [32]byte(b.identity.Public()), Epoch: 1}
 	a.Introduce(0, record)
 	packet := sealTo(t, a, 0, b, "words")
 
@@ -97,9 +97,7 @@ func TestShortPacketsGoOnlyToMembersThatReadThem(t *testing.T) {
 		mustRefuse(t, b, 0, packet[:n], Malformed)
 	}
 
-	record.Epoch, record.ShortPlaintext = 2, false
-	a.Introduce(0, record)
-	if got := len(sealTo(t, a, 0, b, "")); got != plainOverhead {
-		t.Errorf("%d bytes to a member that was downgraded, want %d", got, plainOverhead)
+	if got := len(sealTo(t, b, 0, a, "")); got != plainOverhead {
+		t.Errorf("%d bytes to a node whose record is not known, want %d", got, plainOverhead)
 	}
 }

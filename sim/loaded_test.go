@@ -78,9 +78,6 @@ func TestALoadedNodeHasAllFactsAndMetadata(t *testing.T) {
 			}
 			n := lab.Restart(3, 1)
 			lab.AdvanceUntil(time.Second, "loaded", allNil(loads(t, lab, n, tt.facts, tt.keys, true)))
-			if _, marked := n.Meta().Get(catchup.Key); marked {
-				t.Error("the loaded node is still marked")
-			}
 		})
 	}
 }

@@ -89,9 +89,9 @@ func TestMetadataErrors(t *testing.T) {
 		name      string
 		got, want error
 	}{
-		{"no key", write(ctx, 0, "", 1), ErrKey},
-		{"large value", write(ctx, 0, "k", 64<<10+1), ErrValue},
-		{"key 1025", write(ctx, 4, "k", 1), ErrKeys},
+		{"no key", write(ctx, 0, "", 1), ErrMetaKey},
+		{"large value", write(ctx, 0, "k", 64<<10+1), ErrMetaValue},
+		{"key 1025", write(ctx, 4, "k", 1), ErrMetaFull},
 		{"unknown key", l.Node(0).Meta().Delete(ctx, "k"), ErrUnknownKey},
 		{"context", write(canceled, 0, "k", 1), context.Canceled},
 		{"killed", write(ctx, 1, "k", 1), ErrClosed},

@@ -1,8 +1,6 @@
 package catalog
 
 import (
-	"context"
-	"iter"
 	"log/slog"
 	"slices"
 	"testing"
@@ -55,59 +53,6 @@ func TestABusyCatalogueCatchesUp(t *testing.T) {
 			one.catchUp()
 			if got := c.all[0].NodeNamed(other.Name).Meta["key"]; got != want {
 				t.Errorf("after %d events the value is that %s, want that %s", events, got, want)
-			}
-		})
-	}
-}
-
-// lossy is a source whose first subscription has a gap, and an outdated event behind it.
-type lossy struct {
-	Source
-	behind []hearsay.Event
-}
-
-// UndampedEvents is that of [hearsay.Node].
-func (l *lossy) UndampedEvents(ctx context.Context) iter.Seq[hearsay.Event] {
-	if events := l.behind; events != nil {
-		l.behind = nil
-		return slices.Values(events)
-	}
-	return l.Source.Events(ctx)
-}
-
-// damped is a source that has only the events of another one.
-type damped struct {
-	Source
-	events func(context.Context) iter.Seq[hearsay.Event]
-}
-
-// Events implements Source.
-func (d damped) Events(ctx context.Context) iter.Seq[hearsay.Event] { return d.events(ctx) }
-
-func TestEventsBehindAGapAreDropped(t *testing.T) {
-	for _, undamped := range []bool{false, true} {
-		inCluster(t, 2, func(t *testing.T, c *cluster) {
-			other := c.nodes[1].Self()
-			c.must(c.nodes[1].Meta().Set(t.Context(), "key", []byte("new")))
-			c.pass(time.Second)
-			node := &lossy{c.nodes[0], []hearsay.Event{{Kind: hearsay.Resync}, {Kind: hearsay.MetaSet, Member: other, Key: "key", Value: []byte("old")}}}
-			var source Source = damped{node, node.UndampedEvents}
-			if undamped {
-				source = node
-			}
-			one, err := Start(Config{Node: source, Logger: slog.New(slog.DiscardHandler)})
-			c.must(err)
-			defer one.Close()
-			c.pass(time.Second)
-			if node.behind != nil {
-				t.Error("the catalogue does not follow the undamped events")
-			}
-			for _, want := range []string{"new", "newer"} {
-				if got := one.NodeNamed(other.Name).Meta["key"]; got != want {
-					t.Errorf("the value is %q, want %q", got, want)
-				}
-				c.must(c.nodes[1].Meta().Set(t.Context(), "key", []byte("newer")))
-				c.pass(time.Second)
 			}
 		})
 	}

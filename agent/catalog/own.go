@@ -63,12 +63,6 @@ func (o *Own) Drain(serviceID string, after time.Duration) error {
 	return o.try(func(m *services.Machine) error { return m.DrainService(serviceID, after) })
 }
 
-// Observe takes a result of a check from the runner. It cuts long output, and ignores checks that
-// do not exist any more.
-func (o *Own) Observe(checkID string, s Status, output string) {
-	o.step(func(m *services.Machine) { m.Observe(checkID, 0, s, output) })
-}
-
 // Report takes a result of a TTL check from its application. Errors: [ErrUnknownCheck],
 // [ErrNotTTL], [ErrInvalid].
 func (o *Own) Report(checkID string, s Status, output string) error {

@@ -119,17 +119,22 @@ func TestAnAliasFollowsANodeThatIsGivenByItsID(t *testing.T) {
 	})
 }
 
+// observe reports a result of a check, as its runner would.
+func observe(c *cluster, id string, s Status, output string) {
+	c.step(func(m *services.Machine) { m.Observe(id, 0, s, output) })
+}
+
 // lastStart is a runner that remembers the check that it was given last.
 type lastStart struct{ Definition }
 
-func (l *lastStart) Start(d Definition) { l.Definition = d }
-func (*lastStart) Stop(string)          {}
+func (l *lastStart) StartJob(j Job) { l.Definition = j.Definition }
+func (*lastStart) Stop(string)      {}
 
 // With thresholds, a runner repeats its initial status until enough results agree.
 func TestARunnerBeginsWithTheStatusThatACheckHas(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		c.must(c.RegisterCheck(Definition{Name: "port", TCP: "127.0.0.1:1", Interval: time.Second, SuccessBeforePassing: 3}))
-		c.Observe("port", Passing, "")
+		observe(c, "port", Passing, "")
 		var runner lastStart
 		c.Run(&runner)
 		if runner.Status != Passing {
@@ -151,8 +156,8 @@ func TestAServiceThatWorksIsNotDeregistered(t *testing.T) {
 			c.must(c.RegisterCheck(d))
 		}
 		c.must(c.RegisterCheck(Definition{Name: "of the node", TTL: time.Hour}))
-		c.Observe("slow", Critical, services.SuccessOutput(1, 3, ""))
-		c.Observe("broken", Critical, "Success rate 0 %")
+		observe(c, "slow", Critical, services.SuccessOutput(1, 3, ""))
+		observe(c, "broken", Critical, "Success rate 0 %")
 		c.pass(2 * time.Minute)
 		for name, want := range map[string]int{"sidecar": 1, "slow": 1, "broken": 0} {
 			if got := len(c.Service(name).Instances); got != want {
@@ -187,7 +192,7 @@ func TestTheLastExternalCheckOfAnIDCounts(t *testing.T) {
 func TestACheckOfAnotherKindInheritsOnlyTheStatus(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		c.must(c.RegisterCheck(Definition{Name: "port", TCP: "127.0.0.1:1", Interval: time.Second}))
-		c.Observe("port", Passing, "connected")
+		observe(c, "port", Passing, "connected")
 		c.must(c.RegisterCheck(Definition{Name: "port", TTL: time.Hour}))
 		if s, output := c.checkOf("port"); s != Passing || output != services.FirstOutput {
 			t.Errorf("%s: %s", s, output)

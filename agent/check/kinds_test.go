@@ -21,7 +21,6 @@ import (
 // once runs a check once against what a test has set up.
 func once(t *testing.T, cfg Config, d catalog.Definition) result {
 	t.Helper()
-	cfg.Observe = func(string, catalog.Status, string) {}
 	r := New(cfg)
 	t.Cleanup(r.Close)
 	if d.Timeout == 0 {
@@ -233,7 +232,7 @@ func TestAnEndedRunnerCancelsItsChecks(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	r := New(Config{Observe: func(id string, _ catalog.Status, _ string) { t.Errorf("check %s was observed", id) }})
+	r := New(Config{})
 	begun := make(chan struct{})
 	inner := r.ask
 	r.mu.Lock()
@@ -242,7 +241,7 @@ func TestAnEndedRunnerCancelsItsChecks(t *testing.T) {
 		return inner(ctx, d)
 	}
 	r.mu.Unlock()
-	r.Start(catalog.Definition{ID: "x", HTTP: "http://" + listener.Addr().String(), Interval: time.Nanosecond, Timeout: time.Hour})
+	r.StartJob(unobserved(t, catalog.Definition{ID: "x", HTTP: "http://" + listener.Addr().String(), Interval: time.Nanosecond, Timeout: time.Hour}))
 	<-begun
 	r.Close()
 }
@@ -271,10 +270,15 @@ func TestACheckOverUDPEndsWithItsContext(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer packets.Close()
-	r := New(Config{Observe: func(id string, _ catalog.Status, _ string) { t.Errorf("check %s was observed", id) }})
+	r := New(Config{})
 	defer r.Close() // must not wait for the timeout
-	r.Start(catalog.Definition{ID: "x", UDP: packets.LocalAddr().String(), Interval: time.Nanosecond, Timeout: time.Hour})
+	r.StartJob(unobserved(t, catalog.Definition{ID: "x", UDP: packets.LocalAddr().String(), Interval: time.Nanosecond, Timeout: time.Hour}))
 	if _, _, err := packets.ReadFrom(make([]byte, 1)); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// unobserved returns a job that must report no result.
+func unobserved(t *testing.T, d catalog.Definition) catalog.Job {
+	return catalog.Job{Definition: d, Observe: func(catalog.Status, string) { t.Errorf("check %s was observed", d.ID) }}
 }

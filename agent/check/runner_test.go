@@ -27,6 +27,11 @@ func (l *ledger) observe(id string, s catalog.Status, output string) {
 	l.last[id], l.outputs[id] = s, output
 }
 
+// job returns a job whose results go into the ledger.
+func (l *ledger) job(d catalog.Definition) catalog.Job {
+	return catalog.Job{Definition: d, Observe: func(s catalog.Status, output string) { l.observe(d.ID, s, output) }}
+}
+
 func newLedger() *ledger {
 	return &ledger{times: map[string][]time.Time{}, last: map[string]catalog.Status{}, outputs: map[string]string{}}
 }
@@ -35,7 +40,7 @@ func newLedger() *ledger {
 func inTime(t *testing.T, slots int, ask func(context.Context, *catalog.Definition) result, test func(*Runner, *ledger)) {
 	synctest.Test(t, func(*testing.T) {
 		l := newLedger()
-		r := New(Config{Observe: l.observe, Slots: slots})
+		r := New(Config{Slots: slots})
 		r.ask = ask
 		test(r, l)
 		r.Close()
@@ -52,7 +57,7 @@ func TestThousandsOfChecksKeepTheirIntervals(t *testing.T) {
 		const checks, interval = 10_000, 10 * time.Second
 		begun := time.Now()
 		for i := range checks {
-			r.Start(catalog.Definition{ID: fmt.Sprint(i), HTTP: "x", Interval: interval})
+			r.StartJob(l.job(catalog.Definition{ID: fmt.Sprint(i), HTTP: "x", Interval: interval}))
 		}
 		time.Sleep(time.Minute)
 		synctest.Wait()
@@ -95,7 +100,7 @@ func TestChecksThatHangLeaveNoMoreSlotsThanThereAre(t *testing.T) {
 	}
 	inTime(t, 3, ask, func(r *Runner, l *ledger) {
 		for i := range 10 {
-			r.Start(catalog.Definition{ID: fmt.Sprint(i), HTTP: "x", Interval: time.Second})
+			r.StartJob(l.job(catalog.Definition{ID: fmt.Sprint(i), HTTP: "x", Interval: time.Second}))
 		}
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
@@ -175,7 +180,7 @@ func TestACheckThatCannotBeStoppedIsCritical(t *testing.T) {
 		return passing("fine")
 	}
 	inTime(t, 0, ask, func(r *Runner, l *ledger) {
-		r.Start(catalog.Definition{ID: "c", HTTP: "x", Interval: time.Second, Timeout: timeout})
+		r.StartJob(l.job(catalog.Definition{ID: "c", HTTP: "x", Interval: time.Second, Timeout: timeout}))
 		for _, step := range []struct {
 			after time.Duration
 			want  catalog.Status

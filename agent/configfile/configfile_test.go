@@ -121,18 +121,6 @@ func TestEveryKeyIsRead(t *testing.T) {
 	}
 }
 
-func TestFormerNamesOfKeysWork(t *testing.T) {
-	for text, want := range map[string]string{
-		"max-event-size = 1000":                          "1000",
-		"max-event-size = 1000\nmax-message-size = 2000": "2000",
-	} {
-		got, err := Parse("f", []byte(text))
-		if err != nil || !maps.Equal(got, map[string]string{"max-message-size": want}) {
-			t.Errorf("%q: %v, %v", text, got, err)
-		}
-	}
-}
-
 // Files are read in the forms in which Notepad and PowerShell save them.
 func TestFilesOfOtherEditorsAreRead(t *testing.T) {
 	want, err := Parse("f", []byte(whole))
@@ -157,6 +145,7 @@ func TestFilesOfOtherEditorsAreRead(t *testing.T) {
 func TestFaultsNameFileAndLine(t *testing.T) {
 	tests := []struct{ text, want string }{
 		{"name = \"a\"\nnickname = \"b\"\n", `x.toml:2: unknown key "nickname"`},
+		{"max-event-size = 1000\n", `x.toml:1: unknown key "max-event-size"; if it worked before an upgrade, see the changelog`},
 		{"[http]\naddr = 1\n", "x.toml:1: "},
 		{"[gossip]\nport = 1\n", `x.toml:1: unknown key "gossip"`},
 		{"\n\nname = \"a b\"\n", `x.toml:3: name "a b": name: want 1 to 128 characters`},

@@ -305,7 +305,7 @@ func TestTheAuditLogWorksWithoutRules(t *testing.T) {
 		r.RemoteAddr = "127.0.0.1:1"
 		a.server.ServeHTTP(httptest.NewRecorder(), r)
 	}
-	if got := a.audited(holder{"none", "none", ""}); got != "management PUT /v1/kv/k [key \"k\"] allowed 200\nunknown PUT /v1/kv/k [] denied 401\n" {
+	if got := a.audited(holder{"none", "none", ""}); got != "management PUT /v1/kv/k [key \"k\"] allowed 200\nunknown PUT /v1/kv/k [] denied 403\n" {
 		t.Error(got)
 	}
 }

@@ -38,6 +38,16 @@ func (oneKey) Remove(context.Context, rotation.KeyID, rotation.Members) (rotatio
 	return rotation.Step{}, rotation.ErrPrimary
 }
 
+func (oneKey) Expel(context.Context, rotation.Order) (rotation.Expulsion, error) {
+	return rotation.Expulsion{}, hearsay.ErrUnknownMember
+}
+
+func (oneKey) Pardon(string) (hearsay.Member, error) {
+	return hearsay.Member{}, hearsay.ErrUnknownMember
+}
+
+func (oneKey) RetireMember(context.Context, string) error { return hearsay.ErrUnknownMember }
+
 func (oneKey) Readmit(context.Context, string) (rotation.Step, error) {
 	return rotation.Step{}, hearsay.ErrUnknownMember
 }

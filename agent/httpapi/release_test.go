@@ -14,15 +14,9 @@ import (
 
 var placeholder = regexp.MustCompile(`\{[^}]*\}`)
 
-// Each endpoint of every release still exists, so tools written for it keep working.
-func TestEndpointsOfEveryReleaseAreThere(t *testing.T) {
-	for _, name := range releases.All(t) {
-		t.Run(name, func(t *testing.T) { checkEndpoints(t, name) })
-	}
-}
-
-func checkEndpoints(t *testing.T, release string) {
-	text, err := os.ReadFile(filepath.Join("testdata", "release", release+".txt"))
+// Each endpoint of the last release still exists, so tools written for it keep working.
+func TestEndpointsOfTheLastReleaseAreThere(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join("testdata", "release", releases.Last(t)+".txt"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,13 +40,15 @@ func checkEndpoints(t *testing.T, release string) {
 		body, err := io.ReadAll(resp.Body)
 		return err != nil || strings.Contains(string(body), "no such endpoint")
 	}
+	var gone []string
 	for line := range strings.Lines(string(text)) {
 		method, path, _ := strings.Cut(strings.TrimSpace(line), " ")
 		path = strings.Replace(path, "{address}", "127.0.0.1:0", 1) // a name would be looked up
 		if missing(method, placeholder.ReplaceAllString(path, "x")) {
-			t.Errorf("%s %s is gone", method, path)
+			gone = append(gone, strings.TrimSpace(line))
 		}
 	}
+	releases.CheckBreaks(t, "route", gone)
 	if !missing("GET", "/v1/hearsay/nothing") || !missing("DELETE", "/v1/hearsay/members") {
 		t.Error("an unknown endpoint is not reported as missing")
 	}

@@ -222,6 +222,16 @@ func (f *fake) SetMeta(_ context.Context, key string, value []byte) (api.WriteRe
 
 func (f *fake) SaveFacts(context.Context) error { return nil }
 
+func (f *fake) Saved(hearsay.Dot) int { return 1 }
+
+func (f *fake) WaitCopies(context.Context, hearsay.Dot, int) (shown, disks int, err error) {
+	return 1, 1, nil
+}
+
+func (f *fake) KeyUnconfirmed() bool { return false }
+
+func (f *fake) HasNewSeeds() bool { return true }
+
 func (f *fake) DeleteMeta(_ context.Context, key string) (api.WriteReport, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 // told is a source that delivers a fixed list of messages and then ends.
 type told []hearsay.Message
 
-func (t told) LatestMessages(context.Context, ...string) iter.Seq[hearsay.Message] {
+func (t told) RecentMessages(context.Context, ...string) iter.Seq[hearsay.Message] {
 	return func(yield func(hearsay.Message) bool) {
 		for _, m := range t {
 			if !yield(m) {

@@ -47,7 +47,7 @@ func TestOnATerminalARestoreAsksNothing(t *testing.T) {
 	if err := os.WriteFile(file, []byte(empty), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, flag := range []string{"--timeout=1m", "--yes"} {
+	for _, flag := range []string{"--timeout=1m", "--json"} {
 		state := t.TempDir()
 		t.Setenv("XDG_STATE_HOME", state)
 		var restored atomic.Bool

@@ -29,8 +29,8 @@ func runAt(t *testing.T, agent http.Handler, args ...string) (code int, stdout, 
 // A survivor that has restarted is ready and stale, and knows the lost members only by their names.
 func TestTheDeadOfAnEarlierRunAreRetiredToo(t *testing.T) {
 	agent := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/members") {
-			fmt.Fprint(w, `[{"name": "b", "state": "dead"}]`)
+		if strings.HasSuffix(r.URL.Path, "/retire") {
+			fmt.Fprint(w, `{"dead": [{"member": "b", "id": "0b"}, {"member": "c"}]}`)
 			return
 		}
 		fmt.Fprint(w, `{"ready": true, "stale_cause": "minority", "unmet": ["b", "c"]}`)
@@ -40,36 +40,6 @@ func TestTheDeadOfAnEarlierRunAreRetiredToo(t *testing.T) {
 	}
 	if code, stdout, stderr := runAt(t, agent, "force-leave", "--all-dead"); code != exitDone || stdout != "marked as left: b\nmarked as left: c\n" {
 		t.Errorf("force-leave: code %d, %q, %q", code, stdout, stderr)
-	}
-}
-
-// An agent of release 0.4 shows the hosts that only its keyring remembers, and cannot retire them.
-func TestAllDeadSkipsWhatTheAgentDoesNotKnow(t *testing.T) {
-	for _, tt := range []struct{ members, want string }{
-		{`[]`, "no member is dead\n"},
-		{`[{"name": "b", "id": "0b", "state": "dead"}]`, "marked as left: b\n"},
-	} {
-		agent := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			body, _ := io.ReadAll(r.Body)
-			switch {
-			case strings.HasSuffix(r.URL.Path, "/members"):
-				fmt.Fprint(w, tt.members)
-			case strings.HasSuffix(r.URL.Path, "/status"):
-				fmt.Fprint(w, `{"members": [{"member": "c", "id": "0c", "state": "dead"}]}`)
-			case bytes.Contains(body, []byte("0c")):
-				w.Header().Set("Content-Type", "application/json")
-				w.WriteHeader(http.StatusNotFound)
-				fmt.Fprintf(w, `{"error": "unknown member", "reason": %q}`, api.ReasonUnknownMember)
-			default:
-				fmt.Fprint(w, `{}`)
-			}
-		})
-		if code, stdout, stderr := runAt(t, agent, "force-leave", "--all-dead"); code != exitDone || stdout != tt.want {
-			t.Errorf("members %s: code %d, %q, %q", tt.members, code, stdout, stderr)
-		}
-		if code, _, stderr := runAt(t, agent, "force-leave", "0c"); code != exitFailed || !strings.Contains(stderr, "no such member") {
-			t.Errorf("by ID: code %d, %q", code, stderr)
-		}
 	}
 }
 

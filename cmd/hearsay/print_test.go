@@ -83,10 +83,7 @@ func TestOneWriteIsNoPlural(t *testing.T) {
 	}
 }
 
-func TestInfoDoesNotTakeAnOlderAgentForHealthy(t *testing.T) {
-	if got := health(&api.Info{}) + dataAge(&api.Info{}); got != olderAgent+olderAgent {
-		t.Error(got)
-	}
+func TestInfoGivesTheAgeOfStaleDataWithItsCause(t *testing.T) {
 	if got := dataAge(&api.Info{Problems: []api.AgentProblem{}, DataAgeSeconds: 41.6, StaleCause: "minority"}); got != "42 s (minority)" {
 		t.Error(got)
 	}

@@ -1,12 +1,12 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -47,7 +47,7 @@ func offers(command string, n *kong.Node) (offered, needs []string) {
 		}
 	}
 	for _, p := range n.Positional {
-		name := command + " <" + cmp.Or(formerArguments[p.Name], p.Name) + ">"
+		name := command + " <" + p.Name + ">"
 		offered = append(offered, name)
 		if p.Required {
 			needs = append(needs, name+" is needed")
@@ -60,13 +60,9 @@ func offers(command string, n *kong.Node) (offered, needs []string) {
 	return offered, needs
 }
 
-// formerArguments has the names that arguments had in the first release. Only the help shows the name
-// of an argument; scripts pass it by position.
-var formerArguments = map[string]string{"topic": "name"}
-
-// Scripts and units written for any release work with this one: each command, flag, variable,
+// Scripts and units written for the last release work with this one: each command, flag, variable,
 // value and argument still exists with the same type, and no command has new required ones.
-func TestCommandsOfEveryReleaseWork(t *testing.T) {
+func TestCommandsOfTheLastReleaseWork(t *testing.T) {
 	parser, err := newParser(new(commands), &terminal{ctx: context.Background()}, func(int) {})
 	if err != nil {
 		t.Fatal(err)
@@ -78,31 +74,32 @@ func TestCommandsOfEveryReleaseWork(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range releases.All(t) {
-		t.Run(name, func(t *testing.T) { checkPromised(t, filepath.Join(dir, name+".txt"), offered, needs) })
-	}
-}
-
-// checkPromised compares what the commands offer and need with the record of a release.
-func checkPromised(t *testing.T, file string, offered, needs []string) {
-	t.Helper()
-	text, err := os.ReadFile(file)
+	text, err := os.ReadFile(filepath.Join(dir, releases.Last(t)+".txt"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	promised := strings.Split(strings.TrimSpace(string(text)), "\n")
+	releases.CheckBreaks(t, "command", brokenCommands(strings.Split(strings.TrimSpace(string(text)), "\n"), offered, needs))
+}
+
+// brokenCommands returns what a release has offered and the commands lack, and what they need beyond that release.
+// A command that is gone stands for its flags and subcommands.
+func brokenCommands(promised, offered, needs []string) (broken []string) {
 	for _, line := range promised {
-		if !strings.HasSuffix(line, " is needed") && !slices.Contains(offered, line) {
-			t.Errorf("%s: was removed or has changed its type", line)
+		isPartOf := func(gone string) bool { return strings.HasPrefix(line, gone+" ") }
+		if !strings.HasSuffix(line, " is needed") && !slices.Contains(offered, line) && !slices.ContainsFunc(broken, isPartOf) {
+			broken = append(broken, line)
 		}
 	}
 	for _, line := range needs {
-		command := line[:strings.IndexAny(line, "-<")-1]
+		command := line[:firstArgument.FindStringIndex(line)[0]]
 		if slices.Contains(promised, command) && !slices.Contains(promised, line) {
-			t.Errorf("%s, but scripts for that release do not pass it", line)
+			broken = append(broken, line)
 		}
 	}
+	return broken
 }
+
+var firstArgument = regexp.MustCompile(` (--|<)`)
 
 // Exit codes are promised, and "! exec" accepts each but 0.
 func TestScriptsCompareExitCodes(t *testing.T) {

@@ -34,7 +34,7 @@ func TestConsulsCommandsGetTheirCounterparts(t *testing.T) {
 		"agent --secrte s":                  `did you mean "--secret"?`,
 		"members -http-addr=127.0.0.1:8500": `unknown flag -http-addr, did you mean "--http"?`,
 		"members -node a":                   `did you mean "--node"?`,
-		"members --name a -json":            `unknown flag -json, did you mean "--json"?`,
+		"members --node a -json":            `unknown flag -json, did you mean "--json"?`,
 		"sim spread -k3 --nodez 5":          `unknown flag --nodez, did you mean`,
 		"members -help":                     `did you mean "--help"?`,
 		"kv put c v -cas":                   "unknown flag -cas; see",

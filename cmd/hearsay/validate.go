@@ -72,7 +72,7 @@ func (c *agentCmd) checkRest(t *terminal) (found validate.Result, err error) {
 	}
 	var unknown []string
 	for _, name := range unknownVariables(t) {
-		unknown = append(unknown, "environment variable "+name+" is not a setting")
+		unknown = append(unknown, "environment variable "+name+" is not a setting; if it worked before an upgrade, see the changelog")
 	}
 	found.Warnings = append(unknown, found.Warnings...)
 	return found, err

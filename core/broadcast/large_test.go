@@ -179,12 +179,3 @@ func (n *node) checkRoom(t *testing.T) {
 			n.n, coming, most, n.window.bytes, limits.WindowBytes)
 	}
 }
-
-func TestTheFormerNameOfTheLargestMessageWorks(t *testing.T) {
-	if got := (Limits{EventSize: 1000}).Filled().MessageSize; got != 1000 {
-		t.Errorf("limit %d, want 1000", got)
-	}
-	if got := (Limits{EventSize: 1000, MessageSize: 2000}).Filled().MessageSize; got != 2000 {
-		t.Errorf("limit %d with both names, want 2000", got)
-	}
-}

@@ -50,14 +50,13 @@ func (l lab) makeImages(ctx context.Context, dist string) error {
 		return err
 	}
 	releases := strings.Fields(list)
-	for _, commit := range releases[len(releases)-2:] {
-		tree := "releases/" + commit
-		if err := l.cached(tree, []string{platform}, func(dir string) error { return packRelease(ctx, checkout, commit, dir) }); err != nil {
-			return err
-		}
-		if err := l.push(l.path(tree, "dist"), commit); err != nil {
-			return err
-		}
+	commit := releases[len(releases)-1]
+	tree := "releases/" + commit
+	if err := l.cached(tree, []string{platform}, func(dir string) error { return packRelease(ctx, checkout, commit, dir) }); err != nil {
+		return err
+	}
+	if err := l.push(l.path(tree, "dist"), commit); err != nil {
+		return err
 	}
 	return l.makeToolImages(ctx, checkout)
 }

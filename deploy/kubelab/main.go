@@ -5,10 +5,10 @@
 //	go -C deploy run ./kubelab [-nodes N] COMMAND...
 //
 // The command has kubectl, helm and hearsay. $KUBELAB is a directory with the cluster's logs, and with the source of the last
-// two releases in releases/. The network of a node is /run/netns/nodeN. All nodes have these images of registry.example.org:
+// release in releases/. The network of a node is /run/netns/nodeN. All nodes have these images of registry.example.org:
 //
 //	hearsay:1, hearsay:2   that of make packages
-//	hearsay:COMMIT         those of the two releases
+//	hearsay:COMMIT         that of the last release
 //	web:1, tools:1         BusyBox, curl, and a stand-in for discover; it serves HTTP at port 8080
 //
 // The cluster lives in namespaces of its own. It has no route out, and cannot change the settings of the host's kernel.

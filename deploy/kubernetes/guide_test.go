@@ -38,23 +38,19 @@ func TestGuide(t *testing.T) {
 	story("statefulset", (*operator).playStatefulSet)
 	story("reinstall", (*operator).playReinstall)
 	story("outside", (*operator).playMemberOutside)
-	trees := releaseTrees(t)
-	for _, tree := range trees {
-		story("daemonset-from-"+filepath.Base(tree), func(o *operator) { o.playUpgrade(tree, "DaemonSet") })
-		story("statefulset-from-"+filepath.Base(tree), func(o *operator) { o.playUpgrade(tree, "StatefulSet") })
-	}
-	story("manifest-of-"+filepath.Base(trees[1]), func(o *operator) { o.playManifest(trees[1]) })
+	tree := releaseTree(t)
+	story("daemonset-from-"+filepath.Base(tree), func(o *operator) { o.playUpgrade(tree, "DaemonSet") })
+	story("statefulset-from-"+filepath.Base(tree), func(o *operator) { o.playUpgrade(tree, "StatefulSet") })
+	story("manifest-of-"+filepath.Base(tree), func(o *operator) { o.playManifest(tree) })
 }
 
-// releaseTrees returns the source trees of the last two releases, the older one first.
-func releaseTrees(t testing.TB) (trees []string) {
+// releaseTree returns the source tree of the last release.
+func releaseTree(t testing.TB) string {
 	t.Helper()
 	list, err := exec.CommandContext(t.Context(), "../../tools/release").Output()
 	must(t, err)
-	for commit := range strings.FieldsSeq(string(list)) {
-		trees = append(trees, filepath.Join(labDir(t), "releases", commit))
-	}
-	return trees[len(trees)-2:]
+	commits := strings.Fields(string(list))
+	return filepath.Join(labDir(t), "releases", commits[len(commits)-1])
 }
 
 // apart returns the flags for two agents that share nothing with other stories.

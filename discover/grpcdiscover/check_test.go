@@ -35,13 +35,15 @@ func TestChecksUnderstandServersOfGRPC(t *testing.T) {
 	for target, want := range map[string]result{
 		"": {catalog.Passing, "SERVING"}, "/down": {catalog.Critical, "NOT_SERVING"}, "/unknown": {catalog.Critical, "unknown service"},
 	} {
-		runner := check.New(check.Config{Observe: func(_ string, s catalog.Status, output string) {
+		observe := func(s catalog.Status, output string) {
 			select {
 			case results <- result{s, output}:
 			default: // drop the results of later runs
 			}
-		}})
-		runner.Start(catalog.Definition{ID: "x", GRPC: listener.Addr().String() + target, Interval: time.Nanosecond, Timeout: time.Minute})
+		}
+		runner := check.New(check.Config{})
+		d := catalog.Definition{ID: "x", GRPC: listener.Addr().String() + target, Interval: time.Nanosecond, Timeout: time.Minute}
+		runner.StartJob(catalog.Job{Definition: d, Observe: observe})
 		got := <-results
 		runner.Close()
 		select {

@@ -194,22 +194,3 @@ func TestAMemberIsBusyWithTooManyUndeliveredReplies(t *testing.T) {
 	}
 	r.requireReplies(t, append(slices.Repeat([]wire.CallKind{wire.CallAnswered}, 128), wire.CallBusy)...)
 }
-
-func TestOnlyALiveMemberOfAnEarlierReleaseIsTooOld(t *testing.T) {
-	r, old := newRig(t), core.Peer{ID: member.NodeID{3}, Addr: netip.MustParseAddrPort("10.0.0.3:1"), Lane: core.Stream}
-	r.Queue.Step = func(in core.Input) { r.Machine.Step(0, in) }
-	for _, c := range []struct {
-		state member.State
-		want  error
-	}{{member.Alive, view.ErrOldMember}, {member.Left, view.ErrGone}} {
-		record := wire.Record{
-			ID: old.ID, Protocol: wire.ProtocolOldest, Name: "old", Addrs: []netip.AddrPort{old.Addr}, Claim: member.Claim{Epoch: 1, State: c.state},
-		}
-		r.Machine.Step(0, &core.Receive{From: old, Payload: wire.Append(nil, &record)})
-		var result error
-		r.Start(NewCall(old.ID, "job", nil, time.Minute, func(_ []byte, err error) { result = err }))
-		if r.Flush(0); !errors.Is(result, c.want) {
-			t.Errorf("the member is %s: got %v, want %v", c.state, result, c.want)
-		}
-	}
-}

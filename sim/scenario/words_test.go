@@ -18,7 +18,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim/check"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // options returns the options to run a script with its own profile and network.
@@ -371,17 +370,6 @@ func TestTraceIsOneJSONObjectALine(t *testing.T) {
 	}
 	if kinds["start"] != 5 || kinds["stop"] != 1 || kinds["script"] != len(res.Log) || kinds["member-died"] != 3 || kinds["fact-set"] < 3 || kinds["send"] < 100 {
 		t.Errorf("lines by kind: %v", kinds)
-	}
-}
-
-// Programs read the names of messages in traces, so a new name for people must not change them.
-func TestTraceKeepsTheNamesOfMessages(t *testing.T) {
-	for message, want := range map[wire.Type]string{
-		wire.TypeMetaWrite: "fact", wire.TypeFactWrite: "write", wire.TypeWriteBroadcasts: "aside", wire.TypeRelay: "relay",
-	} {
-		if got := messageName(message); got != want {
-			t.Errorf("%v is called %q, want %q", message, got, want)
-		}
 	}
 }
 

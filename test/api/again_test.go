@@ -56,9 +56,6 @@ func TestASecondRangeGoesOnWhereTheFirstStopped(t *testing.T) {
 		"messages": func(t *testing.T, name string, n *Node) {
 			resumes(t, name, n, n.Messages(t.Context()), topic, func(i int) { tell(t, n, i) })
 		},
-		"latest messages": func(t *testing.T, name string, n *Node) {
-			resumes(t, name, n, n.LatestMessages(t.Context()), topic, func(i int) { tell(t, n, i) })
-		},
 		"recent messages": func(t *testing.T, name string, n *Node) {
 			resumes(t, name, n, n.RecentMessages(t.Context()), topic, func(i int) { tell(t, n, i) })
 		},

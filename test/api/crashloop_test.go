@@ -175,26 +175,3 @@ func TestOnlyASimulatedStartAfterACrashHasAMarker(t *testing.T) {
 		t.Errorf("the handlers that got a marker are %q, want only the first after the crash", got)
 	}
 }
-
-// LatestMessages has no markers, so its reader would take one for an empty message.
-func TestLatestMessagesBeginWithoutAMarker(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		v, dir := newVirtual(t), t.TempDir()
-		for range 2 {
-			n := v.start(1, func(c *Config) {
-				c.DataDir, c.Epoch = dir, 0
-				c.Subscribe = func(n *Node) {
-					messages := n.LatestMessages(t.Context())
-					go func() {
-						for m := range messages {
-							t.Errorf("got %+v", m)
-						}
-					}()
-				}
-			})
-			time.Sleep(time.Second)
-			dir = crashImage(t, dir)
-			closeNode(t, n)
-		}
-	})
-}

@@ -150,23 +150,6 @@ func TestAfterAJoinWaitReadyReturnsWithTheDataOfTheContact(t *testing.T) {
 	}
 }
 
-// Each member would check a signature for that, and keep a link for its broadcast.
-func TestMetadataAloneMakesANodePublishNothingOfItsFirstSync(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		v := newVirtual(t)
-		first := v.start(1)
-		time.Sleep(time.Second)
-		n := v.start(2, func(c *Config) { c.Meta = map[string][]byte{"role": []byte("web")} })
-		time.Sleep(5 * time.Second)
-		if _, published := n.Meta().Get(catchup.SavedKey); published {
-			t.Error("the node has published its founding")
-		}
-		if got := first.MetaOf(n.Self().ID); string(got["role"]) != "web" {
-			t.Errorf("its metadata is %q", got)
-		}
-	})
-}
-
 func TestAJoinTakesOneStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		joiner := newVirtual(t).cluster(2)[1]

@@ -319,7 +319,7 @@ func TestABroadcastIsRefusedWithItsReason(t *testing.T) {
 func TestFullQueuesOfMessagesDropOrMark(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtual(t).start(1)
-		first, latest, recent := n.Messages(t.Context()), n.LatestMessages(t.Context()), n.RecentMessages(t.Context())
+		first, recent := n.Messages(t.Context()), n.RecentMessages(t.Context())
 		payload := make([]byte, DefaultMaxMessageSize)
 		for range 10 {
 			if _, err := n.Broadcast(t.Context(), Message{Topic: "t", Payload: payload}); err != nil {
@@ -342,9 +342,6 @@ func TestFullQueuesOfMessagesDropOrMark(t *testing.T) {
 		}
 		if got := text(first); got != "1-0 2-0 3-0 4-0 0-6 " {
 			t.Errorf("a subscriber gets %s", got)
-		}
-		if got := text(latest); got != "7-0 8-0 9-0 10-0 " {
-			t.Errorf("a subscriber to the latest messages got %s", got)
 		}
 		if got := text(recent); got != "0-6 7-0 8-0 9-0 10-0 " {
 			t.Errorf("a subscriber to the latest messages and markers got %s", got)

@@ -44,8 +44,8 @@ func TestAFirstNodeWaitsOnlyForPeersThatItRemembers(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			n := newVirtual(t).start(1, func(c *Config) { c.Seeds, c.Peers, c.PeerNames = tt.seeds, tt.peers, tt.names })
 			took, reason := loadedAfter(t, n)
-			if _, marked := n.Meta().Get(catchup.Key); took != tt.want || marked {
-				t.Errorf("%s: loaded after %v (%v), marked: %v", name, took, reason, marked)
+			if took != tt.want {
+				t.Errorf("%s: loaded after %v (%v)", name, took, reason)
 			}
 		})
 	}
@@ -56,7 +56,7 @@ func TestAMemberThatJoinsThroughANodeIsNotItsSeed(t *testing.T) {
 		v := newVirtual(t)
 		start := func(i, seed int) *Node {
 			n := v.start(i, func(c *Config) {
-				c.Seeds, c.Meta = []string{addrOf(seed).String()}, map[string][]byte{catchup.Key: []byte(catchup.MarkSearching)}
+				c.Seeds = []string{addrOf(seed).String()}
 			})
 			n.Loading(t.Context())
 			return n
@@ -78,7 +78,6 @@ func TestNodesWithTheSameSeedsStartAClusterAtOnce(t *testing.T) {
 		v := newVirtual(t)
 		seeds := func(c *Config) {
 			c.Seeds = []string{addrOf(1).String(), addrOf(2).String(), addrOf(3).String()}
-			c.Meta = map[string][]byte{catchup.Key: []byte(catchup.MarkSearching)}
 		}
 		first := v.start(1, seeds)
 		first.Loading(t.Context())
@@ -111,7 +110,6 @@ func TestAWriteMakesNoClusterOfNodesWithAnOldKey(t *testing.T) {
 		for i := 2; i <= 3; i++ {
 			n = v.start(i, func(c *Config) {
 				c.Seeds, c.Ring = []string{addrOf(1).String(), addrOf(2).String()}, old
-				c.Meta = map[string][]byte{catchup.Key: []byte(catchup.MarkSearching)}
 			})
 			n.Loading(t.Context())
 			time.Sleep(time.Second)

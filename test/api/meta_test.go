@@ -35,7 +35,7 @@ func TestMetadataIsSeenByAll(t *testing.T) {
 			return !slices.ContainsFunc(nodes, func(n *Node) bool { return !equal(n.MetaOf(owner.Self().ID)) })
 		}
 		v.await("three keys everywhere", everywhere)
-		if s := nodes[0].Stats(); s.MetaKeys != 3 || s.Facts != 3 { //nolint:staticcheck // the deprecated field must go on working
+		if s := nodes[0].Stats(); s.MetaKeys != 3 {
 			t.Errorf("stats %+v, want 3 keys of metadata", s)
 		}
 		delete(want, "zone")
@@ -98,13 +98,13 @@ func TestMetadataIsRefusedWithItsReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtual(t).start(1)
 		ctx, meta := t.Context(), n.Meta()
-		if err := meta.Set(ctx, "", nil); !errors.Is(err, ErrKey) {
+		if err := meta.Set(ctx, "", nil); !errors.Is(err, ErrMetaKey) {
 			t.Errorf("empty key: %v", err)
 		}
-		if err := meta.Set(ctx, strings.Repeat("k", 257), nil); !errors.Is(err, ErrKey) {
+		if err := meta.Set(ctx, strings.Repeat("k", 257), nil); !errors.Is(err, ErrMetaKey) {
 			t.Errorf("long key: %v", err)
 		}
-		if err := meta.Set(ctx, "k", make([]byte, 64<<10+1)); !errors.Is(err, ErrValue) {
+		if err := meta.Set(ctx, "k", make([]byte, 64<<10+1)); !errors.Is(err, ErrMetaValue) {
 			t.Errorf("long value: %v", err)
 		}
 		if err := meta.Delete(ctx, "k"); !errors.Is(err, ErrUnknownKey) {
@@ -118,7 +118,7 @@ func TestMetadataIsRefusedWithItsReason(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := meta.Set(ctx, "one more", nil); !errors.Is(err, ErrKeys) {
+		if err := meta.Set(ctx, "one more", nil); !errors.Is(err, ErrMetaFull) {
 			t.Errorf("1,025th key: %v", err)
 		}
 	})

@@ -78,8 +78,8 @@ func TestSharedFacts(t *testing.T) {
 	deleted := outside[0].plan.name
 	each(t, []*agent{inside[0], outside[0]}, func(a *agent) error {
 		if a == outside[0] {
-			_, err := ask(func(ctx context.Context) (struct{}, error) {
-				return struct{}{}, a.DeleteBelow(ctx, "load/"+deleted+"/")
+			_, err := ask(func(ctx context.Context) (int, error) {
+				return a.DeleteBelowOn(ctx, "load/"+deleted+"/", client.Terms{})
 			})
 			return err
 		}

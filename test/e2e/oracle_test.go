@@ -21,11 +21,13 @@ type judge struct {
 	t     *testing.T
 	began time.Time
 
-	mu     sync.Mutex
-	oracle *oracle.Oracle
-	agents []*agent             // shared with the caller
-	down   map[int]*oracle.Data // what the agents that are down had
-	pairs  map[string]string    // of the agent that was read last
+	mu      sync.Mutex
+	oracle  *oracle.Oracle
+	agents  []*agent             // shared with the caller
+	down    map[int]*oracle.Data // what the agents that are down had
+	pairs   map[string]string    // of the agent that was read last
+	warned  bool                 // that response had a warning
+	current int                  // how many responses had none
 }
 
 func newJudge(t *testing.T, agents []*agent) *judge {
@@ -105,10 +107,19 @@ func (j *judge) end() {
 		all = append(all, i)
 	}
 	j.oracle.End(all)
+	if j.current == 0 {
+		j.t.Error("every response had a warning, so the order of writes was never checked")
+	}
 }
 
 func (j *judge) read(i int) error {
-	pairs, err := ask(func(ctx context.Context) ([]api.KVPair, error) { return j.agents[i].Pairs(ctx, "") })
+	reader := *j.agents[i].Client
+	j.warned = false
+	reader.OnProblem(func(string) { j.warned = true })
+	pairs, err := ask(func(ctx context.Context) ([]api.KVPair, error) { return reader.Pairs(ctx, "") })
+	if !j.warned {
+		j.current++
+	}
 	j.pairs = make(map[string]string)
 	for _, p := range pairs {
 		j.pairs[p.Key] = string(p.Value)
@@ -118,8 +129,8 @@ func (j *judge) read(i int) error {
 
 func (j *judge) Now() time.Duration { return time.Since(j.began) }
 
-// Current is false, since the last release does not promise the order of writes.
-func (j *judge) Current(int) bool { return false }
+// Current reports whether the agent that was read last has claimed to be current. It must then show writes in their order.
+func (j *judge) Current(int) bool { return !j.warned }
 
 func (j *judge) Fact(_ int, key string) (string, bool) {
 	value, exists := j.pairs[key]

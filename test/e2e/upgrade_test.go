@@ -28,10 +28,8 @@ import (
 // delete, send events and query each other all the time, whatever their release, and no
 // data or service is lost. The ring key is replaced while both releases run, by an agent
 // of each, and once more before the way back.
-func TestRollingUpgrade(t *testing.T) { rollAndBack(t, lastRelease(t)) }
-
-func rollAndBack(t *testing.T, old string) {
-	plans := keyed(t, 3)
+func TestRollingUpgrade(t *testing.T) {
+	old, plans := lastRelease(t), keyed(t, 3)
 	for i := range plans {
 		plans[i].program, plans[i].bind, plans[i].web = old, ports.Addr(t), ports.Addr(t)
 	}
@@ -69,8 +67,7 @@ func (f *fleet) replaceKey(at *agent) {
 // lastRelease builds the program of the last release.
 func lastRelease(t *testing.T) string {
 	t.Helper()
-	all := releases.All(t)
-	return buildRelease(t, all[len(all)-1])
+	return buildRelease(t, releases.Last(t))
 }
 
 // buildRelease builds the program of a release, beside the one under test.

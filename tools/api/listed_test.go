@@ -1,3 +1,4 @@
+// Package api lists the exported names of the public packages, so that reviewers see each change.
 package api
 
 import (
@@ -8,14 +9,44 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"golang.org/x/tools/go/packages"
 )
 
 var update = flag.Bool("update", false, "write exported.txt anew")
 
-// An exported name stays for ever, so each new one must show in a diff.
+const module = "github.com/hearsay-gossip/hearsay"
+
+// promised reports whether programs may use a package. What is below core and wire may change at any time.
+func promised(path string) bool {
+	for _, part := range []string{"/internal", "/examples", "/cmd", "/core", "/wire", "/test"} {
+		if rest, ok := strings.CutPrefix(path, module+part); ok && (rest == "" || rest[0] == '/') {
+			return false
+		}
+	}
+	return !strings.Contains(path, "/internal/")
+}
+
+// load returns the packages of the root module by path.
+func load(t *testing.T) map[string]*types.Package {
+	t.Helper()
+	loaded, err := packages.Load(&packages.Config{Mode: packages.NeedName | packages.NeedTypes, Dir: "../..", Context: t.Context()}, "./...")
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := make(map[string]*types.Package)
+	for _, p := range loaded {
+		for _, e := range p.Errors {
+			t.Fatalf("%s: %v", p.PkgPath, e)
+		}
+		all[p.PkgPath] = p.Types
+	}
+	return all
+}
+
 func TestEveryExportedNameIsListed(t *testing.T) {
 	var names []string
-	all := load(t, "../..")
+	all := load(t)
 	for _, path := range slices.Sorted(maps.Keys(all)) {
 		if p := all[path]; promised(path) && p.Name() != "main" {
 			for _, name := range exportedOf(p) {

@@ -90,7 +90,8 @@ func write(ctx context.Context, out string) error {
 		must(askA.Put(ctx, key, []byte("deleted"), all))
 	}
 	must(askB.Delete(ctx, "gone/1", all))
-	must(askB.DeleteBelow(ctx, "gone/"))
+	_, err = askB.DeleteBelowOn(ctx, "gone/", client.Terms{})
+	must(err)
 	for i, n := range []*hearsay.Node{a.Node(), b.Node()} {
 		facts := n.Facts("types")
 		written := func(dot hearsay.Dot, err error) {

@@ -202,9 +202,9 @@ func TestTwoHostsThatRunAreBothShownAsSoonAsTheFirstHasNoticed(t *testing.T) {
 	reader.want("a short pause", "db", "db=passing")
 }
 
-func TestAnOlderAgentIsNotWaitedFor(t *testing.T) {
+func TestAMemberThatIsNoAgentIsNotWaitedFor(t *testing.T) {
 	reader, old, _ := rebuilt(t, false)
-	reader.receive(old, Write{Key: VersionKey, Value: []byte("v0.5.0")})
+	reader.receive(old, Write{Key: VersionKey})
 	reader.wantListed("it will not tell whether it runs", "web-new@ID web-old@host")
 }
 
@@ -239,15 +239,6 @@ func TestAnEndedProcessWithALaterStartHidesNobody(t *testing.T) {
 	reader.wantListed("the rival has shown nothing", "web-old@host")
 	running.notices(ended)
 	reader.want("the holder has shown that it runs", "db", "db=passing")
-}
-
-func TestARunningAgentOfRelease05IsNotHiddenForItsSilence(t *testing.T) {
-	reader, old, heir := rebuilt(t, true)
-	for _, a := range reader.r.agents {
-		a.receive(old, Write{Key: VersionKey, Value: []byte("v0.5.0")})
-	}
-	heir.notices(heir)
-	reader.wantListed("both may run", "web-new@host web-old@ID")
 }
 
 func TestAConfirmedSuspicionNeedsNoWordOfTheSuccessor(t *testing.T) {

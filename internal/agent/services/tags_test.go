@@ -1,7 +1,6 @@
 package services
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -20,15 +19,16 @@ func TestTagsKeepTheirLineBreaks(t *testing.T) {
 		t.Errorf("after a restart, another agent has the tags %q", got)
 	}
 
-	// Release 0.4 saves and publishes them in two forms.
+	// Release 0.10 publishes them twice, and release 0.4 saves them in two forms.
 	const exact, plain = `["v1\n","x"]`, `["v1 ","x"]`
 	former := func(record []byte) []byte {
 		text := strings.Replace(strings.Replace(string(record), `,"exactTags":`+exact, "", 1), exact, plain, 1)
 		return []byte(strings.Replace(text, `"service":`, `"exactTags":`+exact+`,"service":`, 1))
 	}
-	published, err := decodeRecords(former(a.meta[keyOf(servicesPrefix, bucketOf("web"))]), bucketOf("web"), new(sharer))
+	twice := strings.Replace(string(a.meta[keyOf(servicesPrefix, bucketOf("web"))]), `"service":`, `"exactTags":`+exact+`,"service":`, 1)
+	published, err := decodeRecords([]byte(twice), bucketOf("web"), new(sharer))
 	if err != nil || !slices.Equal(published[0].Service.Tags, tags) {
-		t.Errorf("published in two forms: %+v, %v", published, err)
+		t.Errorf("published twice: %+v, %v", published, err)
 	}
 	if a.disk[1] = former(a.disk[1]); !strings.Contains(string(a.disk[1]), plain) {
 		t.Fatalf("the saved record is %s", a.disk[1])
@@ -37,19 +37,6 @@ func TestTagsKeepTheirLineBreaks(t *testing.T) {
 	r.pass(time.Second)
 	if got := b.Service("web").Instances[0].Service.Tags; !slices.Equal(got, tags) {
 		t.Errorf("saved in two forms: %q", got)
-	}
-}
-
-func TestTagsThatWouldNotFitAfterADowngradeAreRefused(t *testing.T) {
-	a := newRig(t, "a").agents[0]
-	register := func(last string) error {
-		tags := append(slices.Repeat([]string{strings.Repeat("x", 200)}, 200), last)
-		return a.try(func(m *Machine) error {
-			return m.Register(Registration{Service: Service{Name: "web", Tags: tags}}, true)
-		})
-	}
-	if plain, odd := register("a b"), register("a\tb"); plain != nil || !errors.Is(odd, ErrFull) {
-		t.Errorf("40 kB of tags: %v; with a tab: %v", plain, odd)
 	}
 }
 

@@ -65,14 +65,10 @@ func digest(public, message []byte) []byte {
 	},
 }
 
-// treePatches returns the patches for the measured code in a directory. The nodes of a process share a cache of good signatures, which would
+// treePatches apply to the measured code. The nodes of a process share a cache of good signatures, which would
 // hide the checks of all but one of them.
-func treePatches(root string) []patch {
-	file := "internal/sigcache/sigcache.go"
-	if _, err := os.Stat(filepath.Join(root, file)); err != nil {
-		return []patch{{file: "seal/identity.go", old: "slot.Store(&kept)", new: "_, _ = slot, kept"}} // up to release 0.8
-	}
-	return []patch{{file: file, old: "if !ed25519.Verify(pub, msg, sig) {", new: "return ed25519.Verify(pub, msg, sig); $0"}}
+var treePatches = []patch{
+	{file: "internal/sigcache/sigcache.go", old: "if !ed25519.Verify(pub, msg, sig) {", new: "return ed25519.Verify(pub, msg, sig); $0"},
 }
 
 // overlay has the patched text of files, by path.

@@ -14,29 +14,22 @@ import (
 )
 
 var (
-	programs = flag.Uint64("programs", 0, "how many programs to compare; it needs the commits of the releases")
+	programs = flag.Uint64("programs", 0, "how many programs to compare; it needs the commit of the last release")
 	first    = flag.Uint64("first", 1, "the number of the first program")
 	runsMax  = flag.Int("runs", 96, "how often a program is played at most")
 )
 
-func TestReadsAreAsRightAsInTheReleases(t *testing.T) {
+func TestReadsAreAsRightAsInTheLastRelease(t *testing.T) {
 	if *programs == 0 {
 		t.Skip("it needs -programs")
 	}
 	today, err := os.Executable()
 	must(t, err)
-	binaries := make(map[string]string)
-	for _, name := range releases.Since(t, releases.OldestToRoll) {
-		binaries[name] = buildPlayer(t, name)
-	}
+	release := buildPlayer(t, releases.Last(t))
 	for number := *first; number < *first+*programs; number++ {
 		t.Run(fmt.Sprint(number), func(t *testing.T) {
 			t.Parallel()
-			players := make(map[string]player)
-			for name, binary := range binaries {
-				players[name] = playerOf(t, binary)
-			}
-			report(t, number, compare(draw(number), playerOf(t, today), players, bindingOf(t, number), *runsMax))
+			report(t, number, compare(draw(number), playerOf(t, today), playerOf(t, release), *runsMax))
 		})
 	}
 }
@@ -44,12 +37,12 @@ func TestReadsAreAsRightAsInTheReleases(t *testing.T) {
 func report(t *testing.T, number uint64, suspects []suspect) {
 	t.Helper()
 	for _, s := range suspects {
-		t.Logf("step %d, %s: wrong in %d of %d runs, and in none of %s: %s", s.Read.Step, s.Read.What, s.wrong, s.runs, s.releases, s.Got)
+		t.Logf("step %d, %s: wrong in %d of %d runs, and in none of the release: %s", s.Read.Step, s.Read.What, s.wrong, s.runs, s.Got)
 	}
 	if len(suspects) > 0 && suspects[0].wrong >= proof {
 		p := draw(number)
 		p.Steps = p.Steps[:suspects[0].Read.Step+1]
-		t.Errorf("worse than a release: go test ./internal/lab/drawn -programs 1 -first %d -runs %d\n%s", number, *runsMax, p)
+		t.Errorf("worse than the last release: go test ./internal/lab/drawn -programs 1 -first %d -runs %d\n%s", number, *runsMax, p)
 	}
 }
 

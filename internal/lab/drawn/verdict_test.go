@@ -2,7 +2,6 @@ package drawn
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"testing"
 )
@@ -17,16 +16,15 @@ const (
 // player plays a job on one version of the code.
 type player func(job) []mistake
 
-// suspect is a read that was wrong today, and right in all runs of some releases.
+// suspect is a read that was wrong today, and right in all runs of the release.
 type suspect struct {
 	mistake
 	wrong, runs int
-	releases    []string
 }
 
 // compare plays a program until no suspect is left, one is proven, or it was played runsMax times. It returns
 // the suspects, beginning with the one that was wrong most often.
-func compare(p program, today player, releases map[string]player, binds binding, runsMax int) []suspect {
+func compare(p program, today, release player, runsMax int) []suspect {
 	var suspects []suspect
 	j := job{Program: p, End: firstRuns}
 	for {
@@ -36,14 +34,10 @@ func compare(p program, today player, releases map[string]player, binds binding,
 			case known >= 0:
 				suspects[known].wrong++
 			case j.First == 0:
-				names := slices.DeleteFunc(slices.Sorted(maps.Keys(releases)), func(name string) bool { return !binds(name, m.Read.Step) })
-				suspects = append(suspects, suspect{mistake: m, wrong: 1, releases: names})
+				suspects = append(suspects, suspect{mistake: m, wrong: 1})
 			}
 		}
-		for name, release := range releases {
-			excuse(suspects, name, release, j)
-		}
-		suspects = slices.DeleteFunc(suspects, func(s suspect) bool { return len(s.releases) == 0 })
+		suspects = excuse(suspects, release, j)
 		slices.SortStableFunc(suspects, func(a, b suspect) int { return cmp.Compare(b.wrong, a.wrong) })
 		last := 0
 		for i := range suspects {
@@ -58,16 +52,14 @@ func compare(p program, today player, releases map[string]player, binds binding,
 	}
 }
 
-// excuse takes a release from the suspects that it gets wrong, too. It plays only the runs that are needed for that.
-func excuse(suspects []suspect, name string, release player, j job) {
-	isOpen := func(s suspect) bool { return slices.Contains(s.releases, name) }
-	for run := j.First; run < j.End && slices.ContainsFunc(suspects, isOpen); run++ {
+// excuse removes the suspects that the release gets wrong, too. It plays only the runs that are needed for that.
+func excuse(suspects []suspect, release player, j job) []suspect {
+	for run := j.First; run < j.End && len(suspects) > 0; run++ {
 		for _, m := range release(job{Program: j.Program, First: run, End: run + 1}) {
-			if i := slices.IndexFunc(suspects, func(s suspect) bool { return s.Read == m.Read }); i >= 0 {
-				suspects[i].releases = slices.DeleteFunc(suspects[i].releases, func(other string) bool { return other == name })
-			}
+			suspects = slices.DeleteFunc(suspects, func(s suspect) bool { return s.Read == m.Read })
 		}
 	}
+	return suspects
 }
 
 func TestOnlyAReadThatAReleaseAlwaysGetsRightIsProven(t *testing.T) {
@@ -83,18 +75,17 @@ func TestOnlyAReadThatAReleaseAlwaysGetsRightIsProven(t *testing.T) {
 	}
 	always, never := wrongIn(0, 1), wrongIn(1000, 1)
 	for name, c := range map[string]struct {
-		today, older, newer player
-		suspected, proven   bool
+		today, release    player
+		suspected, proven bool
 	}{
-		"mended":                 {never, always, always, false, false},
-		"never right":            {always, always, always, false, false},
-		"broken since a release": {always, never, always, true, true},
-		"broken again":           {always, always, never, true, true},
-		"broken in some runs":    {wrongIn(1, 4), never, never, true, true},
-		"the same race":          {wrongIn(0, 40), wrongIn(39, 40), wrongIn(20, 40), false, false},
-		"too seldom to decide":   {wrongIn(0, 40), never, never, true, false},
+		"mended":               {never, always, false, false},
+		"never right":          {always, always, false, false},
+		"broken":               {always, never, true, true},
+		"broken in some runs":  {wrongIn(1, 4), never, true, true},
+		"the same race":        {wrongIn(0, 40), wrongIn(39, 40), false, false},
+		"too seldom to decide": {wrongIn(0, 40), never, true, false},
 	} {
-		found := compare(draw(1), c.today, map[string]player{"older": c.older, "newer": c.newer}, func(string, int) bool { return true }, 100)
+		found := compare(draw(1), c.today, c.release, 100)
 		suspected := len(found) > 0
 		if proven := suspected && found[0].wrong >= proof; suspected != c.suspected || proven != c.proven {
 			t.Errorf("%s: found %+v", name, found)

@@ -1,4 +1,4 @@
-// Package releases names the releases with which tests compare today's code.
+// Package releases names the releases with which tests compare today's code, and lists the deliberate breaks since the last one.
 package releases
 
 import (
@@ -31,8 +31,12 @@ func All(t testing.TB) (names []string) {
 	return names
 }
 
-// OldestToRoll is the oldest release from which a running cluster can go straight to today's code, and back.
-const OldestToRoll = "3ce7098"
+// Last returns the last release.
+func Last(t testing.TB) string {
+	t.Helper()
+	all := All(t)
+	return all[len(all)-1]
+}
 
 // Since returns a release and all later ones.
 func Since(t *testing.T, first string) []string {

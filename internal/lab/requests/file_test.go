@@ -16,7 +16,7 @@ import (
 // client is a file in testdata/clients.
 type client struct {
 	name     string
-	releases []string // the columns of the statuses
+	release  string // which gave the statuses
 	sessions []*session
 }
 
@@ -28,13 +28,13 @@ type session struct {
 }
 
 type request struct {
-	statuses             []string // by release
+	status               string // empty until the release has been asked
 	method, target, body string
 	headers              []string // each "Name: value"
 	binds                []string // each "Field {placeholder}"
 }
 
-// String returns the line of a request without its statuses.
+// String returns the line of a request without its status.
 func (r *request) String() string {
 	fields := []string{r.method + " " + r.target}
 	for _, h := range r.headers {
@@ -66,7 +66,7 @@ func readClients(t *testing.T) (all []*client) {
 	return all
 }
 
-var requestLine = regexp.MustCompile(`^((?:(?:\d{3}|rc\d+|---) )*)([A-Z]+) (.+)`)
+var requestLine = regexp.MustCompile(`^(?:(\d{3}|rc\d+) )?([A-Z]+) (.+)`)
 
 func readClient(t *testing.T, name string) *client {
 	t.Helper()
@@ -80,14 +80,14 @@ func readClient(t *testing.T, name string) *client {
 		case first == "":
 		case first == "#":
 			comment += fields[0] + "\n"
-		case first == "releases":
-			c.releases = strings.Fields(rest)
+		case first == "release":
+			c.release = rest
 		case first == "agent":
 			c.sessions, comment = append(c.sessions, &session{comment: comment, flags: rest}), ""
 		case m == nil || c.sessions == nil:
 			t.Fatalf("%s: not a request to an agent: %s", pathOf(name), line)
 		default:
-			r, s := &request{statuses: strings.Fields(m[1]), method: m[2], target: m[3]}, c.sessions[len(c.sessions)-1]
+			r, s := &request{status: m[1], method: m[2], target: m[3]}, c.sessions[len(c.sessions)-1]
 			for _, field := range fields[1:] {
 				must(t, r.set(field))
 			}
@@ -118,11 +118,11 @@ func (r *request) set(field string) (err error) {
 
 func (c *client) write(t *testing.T) {
 	t.Helper()
-	text := fmt.Appendln(nil, "releases", strings.Join(c.releases, " "))
+	text := fmt.Appendln(nil, "release", c.release)
 	for _, s := range c.sessions {
 		text = fmt.Appendf(text, "\n%sagent %s\n", s.comment, s.flags)
 		for _, r := range s.requests {
-			text = fmt.Appendln(text, strings.Join(append(r.statuses, r.String()), " "))
+			text = fmt.Appendln(text, strings.TrimPrefix(r.status+" "+r.String(), " "))
 		}
 	}
 	must(t, os.WriteFile(pathOf(c.name), text, 0o644))

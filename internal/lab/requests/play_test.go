@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -25,84 +24,27 @@ import (
 )
 
 const (
-	notAsked   = "---"
 	token      = "the-token-of-the-token-file"
 	closedPort = "127.0.0.1:1"
 	patience   = time.Minute // only a failing test waits so long
 )
 
-func TestRequestsGetTheStatusOfTheReleases(t *testing.T) {
-	all, corrections := releases.All(t), readCorrections(t)
+func TestRequestsGetTheStatusOfTheLastRelease(t *testing.T) {
+	var changed []string
 	for _, c := range readClients(t) {
 		for _, s := range c.sessions {
 			for i, status := range startToday(t, s.flags).playAll(s) {
 				r := s.requests[i]
-				if !slices.Equal(c.releases, all) || len(r.statuses) != len(all) {
-					t.Fatalf("%s lacks the responses of a release: run tools/requests", pathOf(c.name))
+				if c.release != releases.Last(t) || r.status == "" {
+					t.Fatalf("%s lacks responses of the last release: run tools/requests", pathOf(c.name))
 				}
-				release, differs := contradicted(r.statuses, status)
-				if !differs {
-					continue
-				}
-				row := status + " " + c.name + ": " + r.String()
-				if listed := slices.Index(corrections, row); listed >= 0 {
-					corrections = slices.Delete(corrections, listed, listed+1) // a row excuses one request
-				} else {
-					t.Errorf("release %s answered %s. Mend that, or give the reason in %s:\n%s", all[release], r.statuses[release], correctionsPath, row)
+				if status != r.status {
+					changed = append(changed, fmt.Sprintf("%s>%s %s: %s", r.status, status, c.name, r))
 				}
 			}
 		}
 	}
-	for _, row := range corrections {
-		t.Errorf("this row of %s excuses nothing:\n%s", correctionsPath, row)
-	}
-}
-
-// contradicted returns the oldest release whose status binds today's code and differs from today's. Each status of the last
-// release binds. Of earlier ones only a success does, since they also refuse what they do not have yet.
-func contradicted(statuses []string, today string) (release int, found bool) {
-	for i, status := range statuses {
-		binds := isSuccess(status) || i == len(statuses)-1
-		if binds && status != notAsked && status != today {
-			return i, true
-		}
-	}
-	return 0, false
-}
-
-func isSuccess(status string) bool { return status[0] == '2' || status == "rc0" }
-
-func TestEachChangedStatusIsNoticed(t *testing.T) {
-	for line, want := range map[string]bool{
-		"404 200 200": false, "200 --- 200": false, "400 403 403": false, "--- --- 200": false,
-		"200 200 204": true, "200 404 404": true, "404 404 400": true, "403 403 200": true, "rc0 rc3 rc3": true, "rc3 rc3 rc5": true,
-	} {
-		statuses := strings.Fields(line)
-		if _, got := contradicted(statuses[:2], statuses[2]); got != want {
-			t.Errorf("two releases and today answer %s: noticed is %v", line, got)
-		}
-	}
-}
-
-const correctionsPath = "testdata/corrections.txt"
-
-// readCorrections returns the rows of the table.
-func readCorrections(t *testing.T) (rows []string) {
-	t.Helper()
-	text, err := os.ReadFile(correctionsPath)
-	must(t, err)
-	hasReason := false
-	for line := range strings.Lines(string(text)) {
-		switch line = strings.TrimSpace(line); {
-		case line == "" || strings.HasPrefix(line, "#"):
-			hasReason = line != ""
-		case hasReason:
-			rows = append(rows, line)
-		default:
-			t.Errorf("%s gives no reason for %s", correctionsPath, line)
-		}
-	}
-	return rows
+	releases.CheckBreaks(t, "request", changed)
 }
 
 var (
@@ -227,9 +169,6 @@ func (p *player) play(r *request) string {
 }
 
 func (p *player) resolve(question string) string {
-	if p.dns == "" {
-		return notAsked
-	}
 	name, kind, _ := strings.Cut(question, " ")
 	client := dns.Client{Net: "tcp", Timeout: patience}
 	reply, _, err := client.Exchange(new(dns.Msg).SetQuestion(name, dns.StringToType[kind]), p.dns)

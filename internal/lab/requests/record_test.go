@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,10 +23,10 @@ import (
 )
 
 var (
-	logPath     = flag.String("log", "", "add the requests in this file, which testdata/tap has written")
-	clientName  = flag.String("client", "", "the name of their client")
-	comment     = flag.String("comment", "", "the command that has recorded them")
-	releasesDir = flag.String("releases", "", "ask those releases whose programs are NAME/hearsay in this directory")
+	logPath    = flag.String("log", "", "add the requests in this file, which testdata/tap has written")
+	clientName = flag.String("client", "", "the name of their client")
+	comment    = flag.String("comment", "", "the command that has recorded them")
+	program    = flag.String("program", "", "ask this program, which is that of the last release")
 )
 
 // tapped is a line of the log.
@@ -149,50 +148,30 @@ func (e *tapped) request(generated *[]string) *request {
 	return r
 }
 
-func TestAskReleases(t *testing.T) {
-	if *releasesDir == "" {
+func TestAskTheLastRelease(t *testing.T) {
+	if *program == "" {
 		t.Skip("tools/requests runs it")
 	}
 	for _, c := range readClients(t) {
-		c.releases = releases.All(t)
+		c.release = releases.Last(t)
 		for _, s := range c.sessions {
-			for column, release := range c.releases {
-				program := filepath.Join(*releasesDir, release, "hearsay")
-				isUnasked := func(r *request) bool { return len(r.statuses) <= column }
-				if _, err := os.Stat(program); err != nil && !slices.ContainsFunc(s.requests, isUnasked) {
-					continue
-				}
-				for i, status := range askRelease(t, program, s) {
-					s.requests[i].statuses = append(s.requests[i].statuses[:column], status)
-				}
+			for i, status := range askRelease(t, s) {
+				s.requests[i].status = status
 			}
 		}
 		c.write(t)
 	}
 }
 
-// askRelease returns the status of each response of a release.
-func askRelease(t *testing.T, program string, s *session) []string {
+// askRelease returns the status of each response of the release.
+func askRelease(t *testing.T, s *session) []string {
 	t.Helper()
-	help, err := exec.Command(program, "agent", "--help").Output()
-	must(t, err)
-	lacks := func(arg string) bool {
-		name, _, _ := strings.Cut(arg, "=")
-		return !regexp.MustCompile(`(?m)^ +` + name + `[= ]`).Match(help)
-	}
-	httpAddr, dnsAddr := ports.Addr(t), ""
-	args := append(strings.Fields(s.flags), "--dev", "--network=local", "--bind=127.0.0.1:0", "--http="+httpAddr)
-	if slices.ContainsFunc(args, lacks) {
-		return slices.Repeat([]string{notAsked}, len(s.requests))
-	}
-	if !lacks("--dns") {
-		dnsAddr = ports.Addr(t)
-		args = append(args, "--dns="+dnsAddr)
-	}
-	run := exec.CommandContext(t.Context(), program, append([]string{"agent"}, args...)...)
+	httpAddr, dnsAddr := ports.Addr(t), ports.Addr(t)
+	args := append(strings.Fields(s.flags), "--dev", "--network=local", "--bind=127.0.0.1:0", "--http="+httpAddr, "--dns="+dnsAddr)
+	run := exec.CommandContext(t.Context(), *program, append([]string{"agent"}, args...)...)
 	run.Dir = tokenDir(t)
 	p := launch.ForTest(t, run)
-	_, err = p.FirstLine(t.Context())
+	_, err := p.FirstLine(t.Context())
 	must(t, err)
 	return newPlayer(t, httpAddr, dnsAddr, p.Kill).playAll(s)
 }

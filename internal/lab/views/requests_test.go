@@ -95,7 +95,7 @@ func (w *world) checkRequests() {
 		case isLast && !is(want):
 			c.caller.breach("members of a healthy cluster answer requests", text, c.err)
 		case !c.ended:
-		case is(hearsay.ErrOldMember) || is(hearsay.ErrHandlerBusy) || is(hearsay.ErrNoHandler):
+		case is(hearsay.ErrHandlerBusy) || is(hearsay.ErrNoHandler):
 			c.caller.breach("a member with a free handler takes requests", text, c.err)
 		case c.err == nil || is(hearsay.ErrHandlerFailed):
 			least = 1

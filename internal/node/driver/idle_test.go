@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/node/resolve"
 )
 
@@ -59,8 +58,6 @@ func newPair(t testing.TB) *pair {
 			n.cancel()
 			n.loop.timer.Stop()
 		})
-		// Neither may sync from the other. That would show that there are no streams, which it would then keep testing.
-		n.loop.Step(&core.Put{Key: catchup.Key, Value: []byte(catchup.MarkStarting)})
 		p.nodes[i] = n
 	}
 	a, b := p.nodes[0], p.nodes[1]

@@ -267,7 +267,7 @@ func (f *fleet) change(h *host, do func()) {
 func (f *fleet) meet(h *host) {
 	if v, known := f.seed.core.Lookup(f.agent.ID); known && h.met != v.Claim.Epoch {
 		h.met = v.Claim.Epoch
-		h.box.Introduce(f.now(), seal.Introduction{PublicKey: v.Record.PublicKey(), Epoch: v.Claim.Epoch, Anchor: v.Record.Anchor(), Mutual: true})
+		h.box.Introduce(f.now(), seal.Introduction{PublicKey: v.Record.PublicKey(), Epoch: v.Claim.Epoch, Anchor: v.Record.Anchor()})
 		if h != f.seed {
 			f.introduce(f.agent.ID, f.seed, h, nil)
 		}

@@ -12,9 +12,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
-// firstWithLocks is release 0.8.
-const firstWithLocks = "5bda5fb"
-
 // sessionKinds are the bodies of a session with a TTL, a session that its agent renews, and an endless session.
 var sessionKinds = []string{`{"TTL":"1h"}`, `{}`, `{"Checks":[]}`}
 
@@ -25,11 +22,11 @@ type mixed struct {
 	holders map[string]string // the sessions by key
 }
 
-func TestAgentsShareEtcdWithRelease08(t *testing.T) {
+func TestAgentsShareEtcdWithTheLastRelease(t *testing.T) {
 	t.Parallel()
 	c := &mixed{cluster: startCluster(t, "locks/"), holders: make(map[string]string)}
 	source, old := t.TempDir(), filepath.Join(t.TempDir(), "hearsay")
-	run(t, "../../../../tools/release", source, firstWithLocks)
+	run(t, "../../../../tools/release", source)
 	run(t, "env", "GOWORK=off", "go", "-C", source, "build", "-trimpath", "-o", old, "./cmd/hearsay") // the workspace has only this checkout
 	staysOld, staysNew, moves := c.agents[0], c.agents[1], c.agents[2]
 	c.restart(staysOld, old)
@@ -70,7 +67,7 @@ func TestAgentsShareEtcdWithRelease08(t *testing.T) {
 		}
 	}
 
-	// A session of 0.8 is protected from a returning leader once a newer agent has renewed it.
+	// A session that both releases have renewed is protected from a returning leader.
 	session := c.session(staysOld, `{"TTL":"20s"}`)
 	c.want(staysOld, "kv/locks/revoked?acquire="+session, true)
 	must(t, staysNew.call(t.Context(), "PUT", agentURL+"session/renew/"+session, "", new(any)))

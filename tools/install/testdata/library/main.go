@@ -29,7 +29,7 @@ func main() {
 		log.Fatal(err)
 	}
 	for e := range events {
-		if e.Kind == hearsay.FactSet {
+		if e.Kind == hearsay.MetaSet {
 			fmt.Println(string(first.MetaOf(e.Member.ID)["role"]))
 			return
 		}
