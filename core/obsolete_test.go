@@ -1,12 +1,14 @@
 package core
 
 import (
+	"errors"
 	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -222,5 +224,23 @@ func TestAnOldRecordWithAWrongSignatureRefusesNobody(t *testing.T) {
 	u.wantListed(alive)
 	if u.refusals() != 0 {
 		t.Errorf("%d drops", u.refusals())
+	}
+}
+
+func TestANodeThatFindsOnlyOldReleasesShowsNothing(t *testing.T) {
+	u := &upgraded{Machine: newMachine(t, 0), t: t, old: newPerson(1)}
+	u.Step(0, &Seeds{Addrs: []netip.AddrPort{u.old.addr}})
+	u.Step(0, &CatchUp{Saved: catchup.Saved{State: catchup.Loaded}, Peers: catchup.PeersKnown})
+	for range 3 {
+		u.hear(u.old, u.old.oldRecord(1))
+		if err := u.Loading().Err; err != (catchup.Error{Cause: catchup.ErrOldCluster}) { //nolint:errorlint // it must also show nothing, and advise no bootstrap
+			t.Fatalf("after %v: %#v", time.Duration(u.now), err)
+		}
+		u.now = u.now.Add(catchup.Patience)
+		u.Step(u.now, Tick{})
+	}
+	u.Step(u.now.Add(5*time.Minute), Tick{})
+	if err := u.Loading().Err; !errors.Is(err, catchup.ErrNoSeed) {
+		t.Errorf("when the old node has been silent for five minutes: %v", err)
 	}
 }

@@ -79,6 +79,7 @@ const (
 const (
 	ProblemTwin                ProblemCode = "twin"
 	ProblemOldRelease          ProblemCode = "old-release"
+	ProblemReleaseSkipped      ProblemCode = "release-skipped"
 	ProblemNameConflict        ProblemCode = "name-conflict"
 	ProblemKeyMissing          ProblemCode = "key-missing"
 	ProblemKeyUnconfirmed      ProblemCode = "key-unconfirmed"

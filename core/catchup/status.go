@@ -3,6 +3,8 @@ package catchup
 import (
 	"errors"
 	"fmt"
+
+	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Status is the one answer to whether a node has its cluster's data. It can be compared with ==.
@@ -84,6 +86,8 @@ var (
 	ErrStarting = errors.New("waiting for other members that are starting, too")
 	ErrLoading  = errors.New("syncing members and shared facts from the cluster")
 	ErrStalled  = errors.New("members, metadata or shared facts are missing, and no member sends them")
+	// ErrOldCluster is for a node that was upgraded too far. Its members go on without it, so its data is outdated.
+	ErrOldCluster = errors.New("the other members run a release before " + wire.ReleaseOldest + ", so this host needs " + wire.ReleaseOldest + " first")
 	// ErrInPart comes from a catalog, whose node is loaded. It says nothing about the shared facts.
 	ErrInPart = errors.New("the services of a host have arrived only in part")
 	ErrLost   = errors.New("the members from which this node was syncing are gone")

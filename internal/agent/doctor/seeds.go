@@ -77,6 +77,12 @@ func (d *Doctor) trySeeds(ctx context.Context, members []hearsay.Member) (findin
 			strangers = append(strangers, seed)
 		}
 	}
+	namesOldRelease := func(p api.AgentProblem) bool {
+		return p.Code == api.ProblemOldRelease || p.Code == api.ProblemReleaseSkipped
+	}
+	if slices.ContainsFunc(d.Problems(), namesOldRelease) { // that explains why a seed is no member, and a join would fail
+		strangers = nil
+	}
 	apart := about(strangers, api.FindingSeedUnusable, "a node with the key of this cluster answers at %s, but is no member", "Run hearsay join with that address.")
 	return slices.Concat(findings, pathFindings(links), apart), tried, notes
 }

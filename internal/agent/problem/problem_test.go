@@ -83,10 +83,13 @@ var faults = map[api.ProblemCode]struct {
 	api.ProblemKeyMissing:      {"ring key 12ab", func(s *Sight) { s.LackedKey = "12ab" }},
 	api.ProblemKeyUnconfirmed:  {"no member has answered", func(s *Sight) { s.KeyUnconfirmed = true }},
 	api.ProblemOldRelease:      {"runs release 0.3", func(s *Sight) { s.OldRelease = "n1 runs release 0.3" }},
-	api.ProblemJoinFailing:     {"wrong_cluster", func(s *Sight) { s.JoinProblem = "wrong_cluster" }},
-	api.FindingSeedUnusable:    {"no such host", func(s *Sight) { s.SeedProblem = "no such host" }},
-	api.ProblemSyncStalled:     {"no member sends them", func(s *Sight) { s.Loading = door.Unloaded{Cause: door.ErrStalled} }},
-	api.ProblemCutOff:          {"no other member", func(s *Sight) { s.Deaf = s.Now.Sub(begin) }},
+	api.ProblemReleaseSkipped: {"this host needs 0.10 first", func(s *Sight) {
+		s.Loading, s.OldRelease, s.JoinProblem = door.Unloaded{Cause: door.ErrOldCluster}, "n1 is too old", "n1 is not admitted"
+	}},
+	api.ProblemJoinFailing:  {"wrong_cluster", func(s *Sight) { s.JoinProblem = "wrong_cluster" }},
+	api.FindingSeedUnusable: {"no such host", func(s *Sight) { s.SeedProblem = "no such host" }},
+	api.ProblemSyncStalled:  {"no member sends them", func(s *Sight) { s.Loading = door.Unloaded{Cause: door.ErrStalled} }},
+	api.ProblemCutOff:       {"no other member", func(s *Sight) { s.Deaf = s.Now.Sub(begin) }},
 	api.ProblemPartition: {"missing: b, c", func(s *Sight) {
 		s.LostTogether, s.Freshness.Missing = 2, []member.NodeID{c, b}
 	}},
