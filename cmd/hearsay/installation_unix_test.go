@@ -41,6 +41,12 @@ func (h newHost) fails(line string) string {
 // startAgent runs a line that starts an agent, and waits until the agent is ready.
 func (h newHost) startAgent(line string) {
 	h.Helper()
+	h.launchAgent(line)
+	h.awaitReady()
+}
+
+func (h newHost) launchAgent(line string) {
+	h.Helper()
 	ctx, cancel := context.WithTimeout(h.Context(), scriptTime)
 	defer cancel()
 	cmd := exec.CommandContext(h.Context(), "sh", "-c", h.variables+"exec "+line)
@@ -50,6 +56,10 @@ func (h newHost) startAgent(line string) {
 		h.Fatalf("%s: %v", line, err)
 	}
 	h.Cleanup(p.Kill)
+}
+
+func (h newHost) awaitReady() {
+	h.Helper()
 	succeeds(h.T, h.dir, h.variables+"hearsay info --ready --wait 50s")
 }
 
@@ -80,13 +90,14 @@ func TestTheAdviceOfAFirstInstallationFormsOneCluster(t *testing.T) {
 		t.Errorf("the agent advises %q, and keygen %q", create, same)
 	}
 	start := "hearsay agent " + lineAfter(t, succeeds(t, first.dir, strings.ReplaceAll(create, "DIR", "'the key'")), "hearsay agent ")
-	start = strings.ReplaceAll(start, "FIRST_HOST", first.gossip)
-	first.startAgent(start)
-	for _, name := range []string{"b", "c"} {
-		h := hostNamed(t, name)
+	second := hostNamed(t, "b")
+	start = strings.NewReplacer("FIRST_HOST", first.gossip, "SECOND_HOST", second.gossip).Replace(start)
+	first.launchAgent(start) // it waits for the second
+	for _, h := range []newHost{second, hostNamed(t, "c")} {
 		succeeds(t, first.dir, "cp -Rp 'the key' "+h.dir)
 		h.startAgent(start)
 	}
+	first.awaitReady()
 	first.awaitMembers(3)
 	succeeds(t, first.dir, first.variables+"hearsay kv put k v --copies all") // it fails unless all agents have a disk
 }

@@ -53,7 +53,7 @@ type scene struct {
 func with(members ...Member) []Member { return members }
 
 func (c *scene) sight(now member.Time, asked member.NodeID) *Sight {
-	sight := &Sight{Found: func() Found { return c.found }, Rank: func() int { return c.rank }, Facts: c.facts, Refused: c.refused, Wall: 9}
+	sight := &Sight{Found: func() Found { return c.found }, Rank: func() int { return c.rank }, Facts: c.facts, Refused: c.refused, Wall: 9, FoundWithin: 15 * s}
 	for i, o := range c.members {
 		if o != gone {
 			o.ID, o.Heard = member.NodeID{byte('a' + i)}, now
@@ -101,7 +101,7 @@ func story(past Past, scenes []scene) string {
 func describe(status Status) string {
 	names := map[error]string{
 		ErrNoSeed: "no seed", ErrPeers: "peers", ErrStarting: "starting", ErrLoading: "loading", ErrStalled: "stalled",
-		ErrLost: "lost", ErrSilent: "silent", ErrNoName: "no name", ErrRefused: "refused",
+		ErrLost: "lost", ErrSilent: "silent", ErrNoName: "no name", ErrRefused: "refused", ErrOnlySeed: "only seed",
 	}
 	switch e, waits := errors.AsType[Error](status.Err); {
 	case waits:
@@ -159,6 +159,24 @@ func TestARestartedNodeGivesItsPeersTimeBesideAStranger(t *testing.T) {
 		"none answers": {wasLoaded, []scene{first}, "0s starting, 300ms loading, 400ms synced"},
 		"one does": {
 			wasLoaded, []scene{first, {from: s / 10, members: with(stranger, ready), fetch: complete, frozen: 'a'}}, "0s starting, 100ms loading, 200ms synced",
+		},
+	}.check(t)
+}
+
+func TestANewNodeThatIsItsOwnOnlySeedWaitsForASecondNode(t *testing.T) {
+	const waits = "0s only seed, 5s only seed+facts"
+	own := Found{Listed: true}
+	stories{
+		"nobody comes":         {Past{}, []scene{{found: own}}, waits + ", 15s ready"},
+		"it is on localhost":   {Past{}, []scene{{found: Found{Listed: true, Local: true}}}, "0s ready"},
+		"it has kept its data": {Past{Saved: wasLoaded.Saved, HasFacts: true}, []scene{{found: own}}, "0s ready"},
+		"its cluster finds it": {
+			Past{}, []scene{{found: own}, {from: 9 * s, found: own, members: with(ready), fetch: complete}}, waits + ", 9s loading, 9.1s synced",
+		},
+		"another new node joins": {
+			Past{},
+			[]scene{{found: own}, {from: s, found: own, members: with(fresh), fetch: complete}},
+			"0s only seed, 1s starting, 1.3s loading, 1.4s synced",
 		},
 	}.check(t)
 }

@@ -17,6 +17,8 @@ type Seeds struct {
 	Remembered []netip.AddrPort
 	// Listed is set if the node is itself among the configured seeds.
 	Listed bool
+	// Local is set if it is there only as 127.0.0.1 or ::1, which no other host can have as its seed.
+	Local bool
 	// Lookup is the worst result among the configured seeds.
 	Lookup Lookup
 }
@@ -41,8 +43,9 @@ func (l Lookup) isNameless() bool { return l == ListEmpty || l == NameAbsent }
 
 // Found is what has become of the seeds and the former peers of a node.
 type Found struct {
-	// Listed and Lookup: see [Seeds].
+	// Listed, Local and Lookup: see [Seeds].
 	Listed bool
+	Local  bool
 	Lookup Lookup
 	// Seeded: a configured seed other than the node has an address, or may have one.
 	Seeded bool
@@ -174,6 +177,7 @@ func (s *Search) Found(known iter.Seq[census.Member]) Found {
 	unresolved := s.seeds.Lookup == Unresolved
 	return Found{
 		Listed:  s.seeds.Listed,
+		Local:   s.seeds.Local,
 		Lookup:  s.seeds.Lookup,
 		Seeded:  unresolved || len(s.seeds.Addrs) > len(s.seeds.Remembered),
 		Met:     s.met,

@@ -80,7 +80,8 @@ func OfFacts(err error) error {
 var (
 	ErrNoSeed   = errors.New("no seed has answered yet")
 	ErrSilent   = errors.New("waiting for a silent seed, which may have the cluster's data")
-	ErrNoName   = errors.New("the names of the seeds do not exist")
+	ErrOnlySeed = errors.New("waiting for a second node, since a running cluster may have this node as its only seed")
+	ErrNoName   = errors.New("waiting for a seed, but the names of the seeds do not exist")
 	ErrRefused  = errors.New("the cluster uses a ring key that this node lacks")
 	ErrPeers    = errors.New("waiting for the peers of the last run")
 	ErrStarting = errors.New("waiting for other members that are starting, too")

@@ -45,6 +45,10 @@ const forgetPause = 10 * time.Millisecond
 // is kept.
 func (m *Machine) SetSeeds(seeds []netip.AddrPort) { m.heal.seeds = seeds }
 
+// SeedFoundWithin returns how long a running cluster takes to contact a seed that it does not know. Up to four members
+// do so in each heal period. A larger cluster misses one and a half periods with a probability below e^-4.5, about 1%.
+func (m *Machine) SeedFoundWithin() time.Duration { return m.cfg.Timing.HealPeriod * 3 / 2 }
+
 // OnProbeFailed contacts whoever is at the address of a silent seed. If all seeds have restarted without their
 // data, they form a cluster of their own, and give wrong answers until a member finds them. That includes a suspect,
 // which the seed of a pair remains until SuspicionMax.

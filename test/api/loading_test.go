@@ -169,7 +169,7 @@ func TestWaitReadySaysWhyItHasFailed(t *testing.T) {
 	})
 }
 
-func TestANodeWhoseSeedHasNoAddressIsReadyAndNotLoaded(t *testing.T) {
+func TestANodeWhoseSeedHasNoAddressIsNotReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v, resolver := newVirtual(t), new(switchedResolver)
 		if _, err := v.start(1).Facts("").Put(t.Context(), "mode", "tuned"); err != nil {
@@ -177,12 +177,13 @@ func TestANodeWhoseSeedHasNoAddressIsReadyAndNotLoaded(t *testing.T) {
 		}
 		resolver.use(failingResolver{&net.DNSError{Err: "no such host", IsNotFound: true}})
 		n := v.start(2, func(c *Config) { c.Seeds, c.Resolver = []string{"seed.example"}, resolver })
-		if err := n.WaitReady(t.Context()); err != nil {
-			t.Fatal(err)
+		ctx, cancel := context.WithTimeout(t.Context(), 3*catchup.Patience)
+		defer cancel()
+		if err := n.WaitReady(ctx); !errors.Is(err, catchup.ErrNoName) || !strings.Contains(err.Error(), "no such host") {
+			t.Fatalf("WaitReady = %v, want the reason with the name", err)
 		}
-		time.Sleep(3 * catchup.Patience)
 		for err := range n.Loading(t.Context()) {
-			if problem := n.Stats().JoinProblem; !errors.Is(err, catchup.ErrNoName) || n.Ready() != nil || !strings.Contains(problem, "no such host") {
+			if problem := n.Stats().JoinProblem; !errors.Is(err, catchup.ErrNoName) || n.Ready() == nil || !strings.Contains(problem, "no such host") {
 				t.Errorf("loading: %v, ready: %v, problem: %q", err, n.Ready(), problem)
 			}
 			break

@@ -211,7 +211,6 @@ func TestReadyMeansThatTheClusterIsFound(t *testing.T) {
 		ready    bool
 	}{
 		{what: "no seeds", change: func(c *Config) { c.Seeds = nil }, ready: true},
-		{what: "the name does not exist", resolver: failingResolver{&net.DNSError{IsNotFound: true}}, ready: true},
 		{what: "the name stands for this node", resolver: fakeResolver{"seed.example": {self}}, ready: true},
 		{what: "a listed seed is silent", resolver: fakeResolver{"seed.example": {self, other}}},
 		{what: "the server of names fails", resolver: failingResolver{&net.DNSError{IsTemporary: true}}},

@@ -53,6 +53,9 @@ func (l *Loop) publishLoading() {
 	if old != nil && s.Err == nil && errors.Is(old.Err, catchup.ErrNoSeed) { // there is nobody left to join
 		l.driver.becomeJoined()
 	}
+	if errors.Is(s.Err, catchup.ErrOnlySeed) && (old == nil || !errors.Is(old.Err, catchup.ErrOnlySeed)) {
+		l.log.Info("waiting for a second node: this node has no data and is its own only seed, so a running cluster may be looking for it")
+	}
 	l.PublishFacts()
 	l.publishFreshness()
 	l.driver.replaceLoading(s, false)

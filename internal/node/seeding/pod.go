@@ -13,7 +13,7 @@ import (
 //
 // Delaying the first lookup would slow down every new node, and would not help if the cache has pods that are gone. The
 // SRV records do not help if the server applies a negative answer to all types. If DNS lists no other pod, an empty pod
-// bootstraps after the first of these questions, since a longer wait would slow down every installation.
+// is its own only seed after the first of these questions, and waits for a second node.
 var freshQuestions = []struct {
 	after  time.Duration // since the start of the node
 	prefix string

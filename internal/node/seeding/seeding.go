@@ -300,12 +300,21 @@ func (s *Search) isOnlySeed() bool {
 func (s *Search) Found() catchup.Seeds {
 	configured := s.others(s.found[:len(s.Seeds)])
 	seeds := catchup.Seeds{Addrs: s.others(s.found), Lookup: s.lookups}
-	seeds.Listed = slices.ContainsFunc(slices.Concat(s.found[:len(s.Seeds)]...), s.IsOwn)
+	own := slices.DeleteFunc(slices.Concat(s.found[:len(s.Seeds)]...), func(a netip.AddrPort) bool { return !s.IsOwn(a) })
+	seeds.Listed = len(own) > 0
+	seeds.Local = seeds.Listed && len(slices.DeleteFunc(own, isLocalhost)) == 0
 	seeds.Remembered = slices.DeleteFunc(slices.Clone(seeds.Addrs), func(a netip.AddrPort) bool {
 		_, is := slices.BinarySearchFunc(configured, a, netip.AddrPort.Compare)
 		return is
 	})
 	return seeds
+}
+
+// isLocalhost reports whether an address is one of those of the name localhost. Other loopback addresses do not
+// count, since Debian gives one to the name of the host, which other hosts may have as their seed.
+func isLocalhost(a netip.AddrPort) bool {
+	ip := a.Addr().Unmap()
+	return ip == netip.AddrFrom4([4]byte{127, 0, 0, 1}) || ip == netip.IPv6Loopback()
 }
 
 // others returns the distinct addresses that are not the node's own. It leaves out addresses to

@@ -241,6 +241,17 @@ func TestWhatACommandPrintsCountsLikeAListOfSeeds(t *testing.T) {
 	}
 }
 
+func TestOnlyTheAddressesOfLocalhostAreLocalSeeds(t *testing.T) {
+	own := map[netip.AddrPort]bool{addr("127.0.0.1:7946"): true, addr("[::1]:7946"): true, addr("127.0.1.1:7946"): true, addr("10.0.0.1:7946"): true}
+	for seeds, want := range map[string]bool{"127.0.0.1": true, "127.0.0.1 ::1": true, "127.0.1.1": false, "10.0.0.1": false, "127.0.0.1 10.0.0.1": false} {
+		s := search(t, Config{Seeds: strings.Fields(seeds), Own: own})
+		s.Resolved(resolve.Seeds(t.Context(), failing{err: errSilent}, s.Begin()))
+		if got := s.Found(); !got.Listed || got.Local != want {
+			t.Errorf("%s: %+v, want Local to be %t", seeds, got, want)
+		}
+	}
+}
+
 func TestASeedWithMembersNeedsNoOtherSeedToExist(t *testing.T) {
 	own, other := addr("10.0.0.1:7946"), addr("10.0.0.2:7946")
 	for name, c := range map[string]struct {
