@@ -85,9 +85,7 @@ func (a *Agent) loadDefaultToken(file string) error {
 		return err
 	}
 	a.tokens.SetDefault(secret)
-	if a.federation != nil {
-		a.federation.SetDefaultToken(secret)
-	}
+	a.federation.SetDefaultToken(secret)
 	return nil
 }
 

@@ -92,7 +92,7 @@ const (
 	ExternalPrefix = services.ExternalPrefix
 )
 
-// DefaultDatacenter is the datacenter of members without a zone.
+// DefaultDatacenter is the name of a datacenter that has not been given one, as in Consul.
 const DefaultDatacenter = services.DefaultDatacenter
 
 // Limits of a registration.

@@ -22,17 +22,17 @@ const (
 	kindQuery   kind = "query"
 )
 
-// zoneLabel may follow the name of a zone: web.service.eu.dc.consul.
-const zoneLabel = "dc"
+// dcLabel may follow the name of a datacenter: web.service.eu.dc.consul.
+const dcLabel = "dc"
 
 // question is a name in the domain, split into its parts.
 type question struct {
-	kind kind
-	name string // of the node, service or query, or the address
-	tag  string
-	port string // empty: the default one
-	zone string // empty: all
-	full string // the whole name, in lower case and with its final dot
+	kind       kind
+	name       string // of the node, service or query, or the address
+	tag        string
+	port       string // empty: the default one
+	datacenter string // empty: this one
+	full       string // the whole name, in lower case and with its final dot
 
 	client netip.Prefix
 	chosen bool // a prepared query has decided which instances are healthy
@@ -48,28 +48,28 @@ func parse(labels []string) question {
 	}
 	for at := len(labels) - 1; at >= 0; at-- {
 		k := kindOf(labels[at])
-		if zone, ok := zoneOf(labels[at+1:]); ok && k != kindNone {
+		if datacenter, ok := datacenterOf(labels[at+1:]); ok && k != kindNone {
 			if isRFC2782(labels[:at]) && (k == kindService || k == kindQuery) {
 				return parseRFC2782(labels[0][1:], labels[1][1:], labels[2:])
 			}
-			return parseKind(k, labels[:at], zone)
+			return parseKind(k, labels[:at], datacenter)
 		}
 	}
 	if len(labels) >= 2 && isRFC2782(labels[:2]) { // without the label "service"
 		return parseRFC2782(labels[0][1:], labels[1][1:], labels[2:])
 	}
-	if zone, ok := zoneOf(labels); ok {
-		if len(labels) == 1 && zone == zoneLabel {
-			zone = ""
+	if datacenter, ok := datacenterOf(labels); ok {
+		if len(labels) == 1 && datacenter == dcLabel {
+			datacenter = ""
 		}
-		return question{kind: kindBetween, zone: zone}
+		return question{kind: kindBetween, datacenter: datacenter}
 	}
 	return question{}
 }
 
 // parseKind reads the labels before "node", "service", "query" or "addr".
-func parseKind(k kind, labels []string, zone string) question {
-	q, last := question{kind: k, zone: zone}, len(labels)-1
+func parseKind(k kind, labels []string, datacenter string) question {
+	q, last := question{kind: k, datacenter: datacenter}, len(labels)-1
 	switch {
 	case len(labels) == 0:
 		q.kind = kindBetween
@@ -85,12 +85,12 @@ func parseKind(k kind, labels []string, zone string) question {
 	return q
 }
 
-// zoneOf reads the labels that end a name: none, a zone, or a zone and "dc".
-func zoneOf(labels []string) (string, bool) {
+// datacenterOf reads the labels that end a name: none, a datacenter, or a datacenter and "dc".
+func datacenterOf(labels []string) (string, bool) {
 	switch {
 	case len(labels) == 0:
 		return "", true
-	case len(labels) == 1, len(labels) == 2 && labels[1] == zoneLabel:
+	case len(labels) == 1, len(labels) == 2 && labels[1] == dcLabel:
 		return labels[0], true
 	}
 	return "", false
@@ -109,7 +109,7 @@ func isRFC2782(labels []string) bool {
 	return len(labels) == 2 && strings.HasPrefix(labels[0], "_") && strings.HasPrefix(labels[1], "_")
 }
 
-// parseRFC2782 reads the labels after _name._tag: perhaps "service" or "query", and a zone.
+// parseRFC2782 reads the labels after _name._tag: perhaps "service" or "query", and a datacenter.
 func parseRFC2782(name, tag string, rest []string) question {
 	q := question{kind: kindService, name: name, tag: tag}
 	if q.tag == "tcp" {
@@ -120,7 +120,7 @@ func parseRFC2782(name, tag string, rest []string) question {
 		rest = rest[1:]
 	}
 	var ok bool
-	if q.zone, ok = zoneOf(rest); !ok || q.name == "" {
+	if q.datacenter, ok = datacenterOf(rest); !ok || q.name == "" {
 		return question{}
 	}
 	return q

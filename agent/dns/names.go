@@ -1,7 +1,6 @@
 package dns
 
 import (
-	"cmp"
 	"iter"
 	"net/netip"
 	"slices"
@@ -38,7 +37,6 @@ func (d *derived[T]) get(c *catalog.Reader, t catalog.Topic, derive func(*catalo
 
 type nodeNames struct {
 	bySuffix  map[string][]*catalog.Node // by what follows each dot of the name
-	zones     map[string]string          // as their first nodes spell them
 	byAddress byAddress[*catalog.Node]
 }
 
@@ -85,13 +83,11 @@ func (n *names) ofNodes(c *catalog.Reader) *nodeNames {
 
 func namesOfNodes(c *catalog.Reader) *nodeNames {
 	all, _ := c.Nodes()
-	of := &nodeNames{bySuffix: make(map[string][]*catalog.Node), zones: make(map[string]string)}
+	of := &nodeNames{bySuffix: make(map[string][]*catalog.Node)}
 	for _, node := range all {
 		for _, rest, more := strings.Cut(strings.ToLower(node.Name), "."); more; _, rest, more = strings.Cut(rest, ".") {
 			of.bySuffix[rest] = append(of.bySuffix[rest], node)
 		}
-		zone := strings.ToLower(node.Datacenter)
-		of.zones[zone] = cmp.Or(of.zones[zone], node.Datacenter)
 		of.byAddress.add(node, addressesOf(node)...)
 	}
 	of.byAddress.sort()

@@ -11,7 +11,7 @@ import (
 const portLabel = "port"
 
 // cutPort returns the labels before the domain without the two that name a port, and that name. They come after a
-// service, before or after its zone. The names above such a name lose them too, and so exist (RFC 8020).
+// service, before or after its datacenter. The names above such a name lose them too, and so exist (RFC 8020).
 func cutPort(labels []string) (rest []string, port string) {
 	for at, label := range slices.Backward(labels) {
 		if label != portLabel {
@@ -19,11 +19,11 @@ func cutPort(labels []string) (rest []string, port string) {
 		}
 		begin := max(at-1, 0)
 		before, after := labels[:begin], labels[at+1:]
-		if zone, ok := zoneOf(after); !ok || kindOf(zone) != kindNone { // as in port.service.consul
+		if datacenter, ok := datacenterOf(after); !ok || kindOf(datacenter) != kindNone { // as in port.service.consul
 			continue
 		}
 		service := before
-		if n := len(before); n > 0 && before[n-1] == zoneLabel && len(after) == 0 {
+		if n := len(before); n > 0 && before[n-1] == dcLabel && len(after) == 0 {
 			service = before[:max(n-2, 0)]
 		}
 		isTag := len(service) == 1 && strings.HasPrefix(service[0], "_") && kindOf(labels[begin]) == kindNone

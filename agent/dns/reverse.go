@@ -36,9 +36,9 @@ func (r *records) reverse(v *viewer, name, domain string) found {
 	}
 	for in := range r.names.ofInstances(r.cfg.Catalog).within(network) {
 		service, valid := escape(in.Service.Name)
-		zone, _ := escape(in.Node.Datacenter)
+		datacenter, _ := escape(in.Node.Datacenter)
 		if valid && v.seesInstance(&in) {
-			add(service+"service."+zone+domain, 0)
+			add(service+"service."+datacenter+domain, 0)
 			break
 		}
 	}

@@ -34,10 +34,9 @@ const consulVersion = "1.8.0"
 // self describes the agent. Each field is an object, since clients decode them into one type.
 func (h *consulAgent) self(w http.ResponseWriter, _ *http.Request) error {
 	info, self := h.agent.Describe(), h.node.Self()
-	zone := h.datacenterOf(&self)
 	out := api.AgentSelf{
 		Config: api.AgentConfig{
-			Datacenter: zone, PrimaryDatacenter: zone, NodeName: self.Name, NodeID: catalog.UUIDOf(self.ID),
+			Datacenter: h.datacenter(), PrimaryDatacenter: h.datacenter(), NodeName: self.Name, NodeID: catalog.UUIDOf(self.ID),
 			Revision: info.Build.Revision, Version: consulVersion, HearsayVersion: info.Build.Version, BuildDate: info.Build.Date,
 		},
 		Member:      h.agentMemberOf(&self),
@@ -106,7 +105,7 @@ func (b *backend) agentMemberOf(m *hearsay.Member) api.AgentMember {
 	}
 	return api.AgentMember{
 		Name: m.Name, Addr: m.Addr.Addr().String(), Port: m.Addr.Port(), Status: agentStates[state],
-		Tags: map[string]string{"id": catalog.UUIDOf(m.ID), "dc": b.datacenterOf(m), "role": "node", "segment": "", "build": consulVersion + ":hearsay", "vsn": "2"},
+		Tags: map[string]string{"id": catalog.UUIDOf(m.ID), "dc": b.datacenter(), "role": "node", "segment": "", "build": consulVersion + ":hearsay", "vsn": "2"},
 	}
 }
 

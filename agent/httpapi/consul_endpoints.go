@@ -79,7 +79,7 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"GET", v1 + "event/list", events.list, readableEvents, ownState, "The last 256 messages", "index wait name", nil, []api.UserEvent{}},
 		{"GET", v1 + "coordinate/nodes", with(coordinates.await, coordinates.nodes), readableNodes, memberView, "The coordinates of all members, from which round-trip times are estimated", "index wait segment", nil, []api.CoordinateEntry{}},
 		{"GET", v1 + "coordinate/node/{node}", with(coordinates.await, coordinates.one), onPath(acl.Node, acl.Read, "node"), memberView, "The coordinate of one member", "index wait segment", nil, []api.CoordinateEntry{}},
-		{"GET", v1 + "coordinate/datacenters", with(coordinates.await, coordinates.areas), readableNodes, memberView, "The coordinates of all members, by zone", "index wait", nil, []api.CoordinateArea{}},
+		{"GET", v1 + "coordinate/datacenters", with(coordinates.await, coordinates.areas), readableNodes, memberView, "The coordinates of all members, as the area of this datacenter", "index wait", nil, []api.CoordinateArea{}},
 		{"GET", v1 + "operator/keyring", cluster.keyring, keyringRead, memberView, "Fingerprints of the keys of the cluster", "", nil, []api.Keyring{}},
 		{"POST", v1 + "operator/keyring", changeKeyring, keyringWrite, ownState, "Answers 501: see hearsay keys", "", nil, nil},
 		{"PUT", v1 + "operator/keyring", changeKeyring, keyringWrite, ownState, "Answers 501: see hearsay keys", "", nil, nil},

@@ -44,7 +44,7 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 	if !slices.ContainsFunc(all, func(i catalog.Instance) bool { return callerOf(r).sees(acl.Service, i.Service.Name) }) {
 		return refuse(http.StatusNotFound, api.ReasonNotFound, "Query not found: no service has the name "+quote(name))
 	}
-	a := ask{caller: callerOf(r), consul: true, near: cmp.Or(q.Get("near"), "_agent"), dc: q.Get("dc"), passing: true}
+	a := ask{caller: callerOf(r), consul: true, near: cmp.Or(q.Get("near"), "_agent"), passing: true}
 	found, index, held := h.catalogue.instances(&a, name)
 	found = found[:min(limit, len(found))]
 	setIndex(w, index)
@@ -189,7 +189,7 @@ func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, li
 		near = behind
 	}
 	found, err := h.cfg.Queries.Run(r.Context(), &q.Service, storedquery.Call{
-		Zone: params.Get("dc"), Near: params.Get("near"), Client: netip.PrefixFrom(near.Unmap(), near.Unmap().BitLen()), Token: tokenOf(r), Sees: callerOf(r).seesInstance,
+		Near: params.Get("near"), Client: netip.PrefixFrom(near.Unmap(), near.Unmap().BitLen()), Token: tokenOf(r), Sees: callerOf(r).seesInstance,
 	})
 	if err != nil {
 		return remoteRefusal(err)

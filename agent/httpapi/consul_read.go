@@ -95,7 +95,6 @@ type ask struct {
 	consul     bool // it may find the service "consul" that nobody has registered
 	index      uint64
 	wait       time.Duration
-	dc         string // empty: all
 	near       string
 	tags       []string // in lower case
 	meta       []string // of the node, each "key:value"
@@ -115,7 +114,7 @@ func (b *backend) askOf(r *http.Request) (a ask, err error) {
 	if a.passing, err = flagOf(q, "passing"); err != nil {
 		return a, err
 	}
-	a.pretty, a.dc, a.near = q.Has("pretty"), q.Get("dc"), q.Get("near")
+	a.pretty, a.near = q.Has("pretty"), q.Get("near")
 	a.meta = slices.DeleteFunc(q["node-meta"], func(m string) bool { return m == "" })
 	for _, t := range q["tag"] {
 		a.tags = append(a.tags, strings.ToLower(t))
@@ -128,7 +127,7 @@ func (b *backend) askOf(r *http.Request) (a ask, err error) {
 // params returns those parameters that select from the data, for a [query].
 func (a *ask) params() string {
 	text := strconv.AppendBool(strconv.AppendBool(make([]byte, 0, 64), a.passing), a.consul)
-	for _, list := range [...][]string{{a.dc, a.near, a.filterText}, a.tags, a.meta} {
+	for _, list := range [...][]string{{a.near, a.filterText}, a.tags, a.meta} {
 		for _, item := range list {
 			text = strconv.AppendQuote(text, item)
 		}
@@ -137,11 +136,8 @@ func (a *ask) params() string {
 	return string(text)
 }
 
-// wantsNode reports whether a node has the datacenter and the metadata that were asked for.
+// wantsNode reports whether a node has the metadata that was asked for.
 func (a *ask) wantsNode(n *catalog.Node) bool {
-	if a.dc != "" && n.Datacenter != a.dc {
-		return false
-	}
 	for _, m := range a.meta {
 		key, value, _ := strings.Cut(m, ":")
 		if have, there := n.Meta[key]; !there || have != value {

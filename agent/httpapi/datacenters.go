@@ -15,41 +15,39 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/encoded"
 	"github.com/hearsay-gossip/hearsay/agent/httpapi/internal/gzipped"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
-	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 )
 
-// datacenterOf returns the datacenter in which a member is reported. Without a federation that is its zone.
-func (b *backend) datacenterOf(m *hearsay.Member) string {
-	if b.cfg.Federation != nil {
-		return b.cfg.Federation.Datacenter()
+// datacenter returns the name of this datacenter.
+func (b *backend) datacenter() string {
+	if b.cfg.Federation == nil {
+		return catalog.DefaultDatacenter
 	}
-	return cmp.Or(m.Zone, plainZone)
+	return b.cfg.Federation.Datacenter()
 }
 
 // datacenterNames returns all datacenters, this agent's first, then by round trip.
 func (b *backend) datacenterNames() []string {
-	if b.cfg.Federation != nil {
-		return b.cfg.Federation.Datacenters()
+	if b.cfg.Federation == nil {
+		return []string{b.datacenter()}
 	}
-	return storedquery.Zones(b.node)
+	return b.cfg.Federation.Datacenters()
 }
 
-// checkZone refuses a datacenter that is unknown.
-func (b *backend) checkZone(dc string) error {
-	if dc == "" || dc == b.datacenterOf(new(b.node.Self())) || slices.Contains(b.datacenterNames(), dc) {
+// checkDatacenter refuses a datacenter that is unknown.
+func (b *backend) checkDatacenter(dc string) error {
+	if dc == "" || dc == b.datacenter() || slices.Contains(b.datacenterNames(), dc) {
 		return nil
 	}
-	if b.cfg.Federation != nil {
-		return noPath(dc, "no gateway has a link to it")
-	}
-	return noPath(dc, "no member has this zone")
+	return noPath(dc, "no gateway has a link to it")
 }
+
+var errOwnDatacenter = badRequest("dc: this endpoint serves only the agent's own datacenter")
 
 func noPath(dc, why string) error {
 	return refuse(http.StatusInternalServerError, api.ReasonBadRequest, "No path to datacenter "+quote(dc)+": "+why)
@@ -101,7 +99,7 @@ func (s *Server) forward(next http.Handler) http.Handler {
 				writePlainError(w, err)
 			}
 		default:
-			writeError(w, cmp.Or(s.checkZone(dc), errWholeCluster))
+			writeError(w, cmp.Or(s.checkDatacenter(dc), errOwnDatacenter))
 		}
 	})
 }

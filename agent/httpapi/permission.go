@@ -213,13 +213,12 @@ func (n *externalNode) check(id string) *catalog.Check {
 }
 
 // changedBy reports whether a registration changes the node itself.
-func (n *externalNode) changedBy(to *catalog.Node, ownZone string) bool {
+func (n *externalNode) changedBy(to *catalog.Node) bool {
 	was := n.Node
 	if was == nil || to.Address == "" {
 		return was == nil
 	}
-	return to.Address != was.Address || to.ID != "" && to.ID != was.ID || cmp.Or(to.Datacenter, ownZone) != was.Datacenter ||
-		!maps.Equal(to.Meta, was.Meta) || !maps.Equal(to.Tagged, was.Tagged)
+	return to.Address != was.Address || to.ID != "" && to.ID != was.ID || !maps.Equal(to.Meta, was.Meta) || !maps.Equal(to.Tagged, was.Tagged)
 }
 
 // mayRegisterNode needs write on all that a registration creates, changes or replaces. If it leaves
@@ -233,7 +232,7 @@ func mayRegisterNode(who *caller, c *catalog.Catalog, e *catalog.External) error
 		e.Node.Address = ""
 	}
 	var errs []error
-	if n.changedBy(&e.Node, who.server.datacenterOf(new(who.server.cfg.Node.Self()))) {
+	if n.changedBy(&e.Node) {
 		errs = append(errs, who.need(acl.Node, acl.Write, n.name))
 	} else if !who.has(acl.Access{Resource: acl.Node, Level: acl.Write, Name: n.name}) {
 		e.Node.Address = ""

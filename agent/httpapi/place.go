@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
@@ -71,7 +70,7 @@ func isPlace(param string) bool {
 // same names with all requests. So, as in Consul, an endpoint ignores a kind of place that does not divide its data.
 func (b *backend) checkPlaces(e *endpoint, r *http.Request, q url.Values) error {
 	path := r.URL.Path
-	place, datacenter := checkPlace(q, r.Header), b.checkDatacenter(path, q.Get("dc"))
+	place, datacenter := checkPlace(q, r.Header), b.checkDatacenter(q.Get("dc"))
 	switch {
 	case strings.HasPrefix(path, api.Prefix): // hearsay's own endpoints ignore none
 		return cmp.Or(place, datacenter, wanPool.checkQuery(q), segmentPool.checkQuery(q))
@@ -96,26 +95,6 @@ func checkPlace(q url.Values, header http.Header) error {
 		}
 	}
 	return nil
-}
-
-// checkDatacenter refuses a datacenter that does not exist. Consul's endpoints honour any other one: a zone
-// has its own nodes, and shares the rest with all zones. hearsay's endpoints are about the whole
-// cluster, and refuse the name of a part of it.
-func (b *backend) checkDatacenter(path, dc string) error {
-	if err := b.checkZone(dc); err != nil || dc == "" || isConsul(path) {
-		return err
-	}
-	if b.isPartOfCluster(dc) {
-		return errWholeCluster
-	}
-	return nil
-}
-
-var errWholeCluster = badRequest("dc: this endpoint serves only the agent's own cluster, with all its zones")
-
-// isPartOfCluster reports whether a datacenter leaves out some members. The empty name stands for all.
-func (b *backend) isPartOfCluster(dc string) bool {
-	return dc != "" && slices.ContainsFunc(b.node.Members(), func(m hearsay.Member) bool { return b.datacenterOf(&m) != dc })
 }
 
 // withShortDatacenter returns a query in which ?datacenter= is spelled ?dc=, as all handlers read it.

@@ -13,7 +13,7 @@ type AgentSelf struct {
 
 // AgentConfig is the part of AgentSelf that most of Consul's tools read.
 type AgentConfig struct {
-	Datacenter        string // the zone, "dc1" without one
+	Datacenter        string
 	PrimaryDatacenter string
 	NodeName          string
 	NodeID            string // in the form of a UUID

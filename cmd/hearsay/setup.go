@@ -46,8 +46,6 @@ const (
 // unit makes a management token for each host, so that one who takes a host has no rights at the others.
 const productionSettings = `# The settings of all hosts. hearsay agent --help lists the others.
 join = %s
-# Without this, each zone would be a datacenter.
-datacenter = "dc1"
 data = "/var/lib/hearsay"
 service-dir = "/etc/hearsay/services"
 http = "127.0.0.1:8500,https://:8501"
@@ -114,9 +112,6 @@ func (c *setupClusterCmd) Run(t *terminal) error {
 		}
 		if !slices.Equal(seeds([]string{kept["join"]}), seeds(c.Join)) {
 			return fmt.Errorf("%s has other seeds than --join: to change them, edit that file", c.path(settingsFile))
-		}
-		if kept["datacenter"] == "" {
-			t.warn(c.path(settingsFile) + ` names no datacenter, so a host's zone becomes one: add datacenter = "dc1" unless you want that`)
 		}
 	}
 	join, err := json.Marshal(seeds(c.Join)) // a list of strings in JSON is one in TOML, too

@@ -156,7 +156,7 @@ func record(v any) string {
 
 // standing returns what a secret may do with the key "a".
 func standing(d *Directory, secret string, now time.Time) string {
-	grant, err := d.Resolve(HashOf(secret), "dc1", now)
+	grant, err := d.Resolve(HashOf(secret), Place{Datacenter: "dc1"}, now)
 	if err != nil {
 		return err.Error()
 	}

@@ -327,8 +327,8 @@ type Grant struct {
 	Expires  time.Time // zero: never
 }
 
-// Resolve returns the rights of a secret at an agent in a zone. Error: [ErrNotFound].
-func (d *Directory) Resolve(secret Hash, zone string, now time.Time) (Grant, error) {
+// Resolve returns the rights of a secret at an agent. Error: [ErrNotFound].
+func (d *Directory) Resolve(secret Hash, at Place, now time.Time) (Grant, error) {
 	t := d.holder(secret, now)
 	if t == nil {
 		return Grant{}, ErrNotFound
@@ -343,13 +343,7 @@ func (d *Directory) Resolve(secret Hash, zone string, now time.Time) (Grant, err
 	if !complete || !hasRoles {
 		return grant, nil
 	}
-	rules := make([]*Rules, 0, len(policies))
-	for _, p := range policies {
-		if len(p.Zones) == 0 || slices.Contains(p.Zones, zone) {
-			rules = append(rules, p.rules)
-		}
-	}
-	grant.Rights = RightsOf(rules...)
+	grant.Rights = rightsAt(at, policies)
 	return grant, nil
 }
 
@@ -390,6 +384,7 @@ func (d *Directory) AdmitPolicy(p *Policy) (record string, warnings []string, er
 	if all := d.policies[p.Kind()]; all[p.ID] == nil && len(all)-builtIn >= PoliciesMax {
 		return "", nil, fmt.Errorf("%w: the cluster has %d of the kind %s; delete some", ErrFull, PoliciesMax, Noun(p.Kind()))
 	}
+	p.markZones(p.Zones)
 	text, err := json.Marshal(p)
 	return string(text), warnings, err
 }
@@ -413,5 +408,6 @@ func (d *Directory) AdmitToken(t *Token, now time.Time) (record string, err erro
 	case holder == nil && len(d.tokens) >= TokensMax:
 		return "", fmt.Errorf("%w: the cluster has %d tokens; delete some, or let them expire", ErrFull, TokensMax)
 	}
+	t.markZones(nil)
 	return t.record()
 }

@@ -16,6 +16,8 @@ type Grants struct {
 	Services  []Identity `json:"services,omitempty"`
 	Roles     []string   `json:"roles,omitempty"` // IDs
 	Templates []Template `json:"templates,omitempty"`
+	// AllZones is set if the record names the default datacenter, and means all its zones by that; see [Place].
+	AllZones bool `json:"all_zones,omitempty"`
 }
 
 // Identity stands for a policy that allows to register one service, and to discover all.
@@ -46,7 +48,7 @@ func (g *Grants) fixed() (all []*policy) {
 		templates = append(templates, Template{serviceTemplate, i.Service, i.Zones})
 	}
 	for _, t := range append(templates, g.Templates...) {
-		all = append(all, &policy{Policy: Policy{Zones: t.Zones}, rules: t.rules()})
+		all = append(all, &policy{Policy: Policy{Zones: t.Zones, Grants: Grants{AllZones: g.AllZones}}, rules: t.rules()})
 	}
 	return all
 }
@@ -175,8 +177,8 @@ func (d *Directory) linksOf(kind string, ids []string) (links []api.ACLLink) {
 	return links
 }
 
-// AppliesOnlyElsewhere reports whether g has policies or identities, and all of them are limited to other zones.
-func (d *Directory) AppliesOnlyElsewhere(g *Grants, zone string) bool {
+// AppliesOnlyElsewhere reports whether g has policies or identities, and all of them are limited to other datacenters.
+func (d *Directory) AppliesOnlyElsewhere(g *Grants, datacenter string) bool {
 	sources := []*Grants{g}
 	for _, id := range g.Roles {
 		if role := d.policies[RoleKey][id]; role != nil {
@@ -190,6 +192,6 @@ func (d *Directory) AppliesOnlyElsewhere(g *Grants, zone string) bool {
 			all = append(all, d.policies[PolicyKey][id])
 		}
 	}
-	mayApply := func(p *policy) bool { return p == nil || len(p.Zones) == 0 || slices.Contains(p.Zones, zone) }
+	mayApply := func(p *policy) bool { return p == nil || len(p.Zones) == 0 || slices.Contains(p.Zones, datacenter) }
 	return len(all) > 0 && !slices.ContainsFunc(all, mayApply)
 }

@@ -76,7 +76,7 @@ type Policy struct {
 	Name        string `json:"name"`
 	Description string `json:"description,omitempty"`
 	Rules       string `json:"rules"`
-	// Zones are the zones at whose agents the policy applies; none: all.
+	// Zones are the datacenters at whose agents the policy applies; none: all. See [Place].
 	Zones  []string `json:"zones,omitempty"`
 	IsRole bool     `json:"-"` // the key of its record says that
 	Grants

@@ -10,6 +10,7 @@ import (
 type Rights struct {
 	all   bool
 	rules []*Rules
+	bound *Rights // must allow an access too; may be nil
 	id    string
 }
 
@@ -25,6 +26,11 @@ func RightsOf(rules ...*Rules) Rights {
 	return Rights{rules: rules, id: id.String()}
 }
 
+// restrict takes away what bound does not allow. It is only for rights that are being made.
+func (r *Rights) restrict(bound Rights) {
+	r.bound, r.id = &bound, r.id+"&"+bound.id
+}
+
 // ID returns a key for caches. Rights with the same ID allow the same.
 func (r *Rights) ID() string { return r.id }
 
@@ -38,7 +44,11 @@ func (r *Rights) CatalogID() string {
 		digests = append(digests, of.catalogDigest())
 	}
 	slices.Sort(digests)
-	return strings.Join(slices.Compact(digests), "")
+	id := strings.Join(slices.Compact(digests), "")
+	if r.bound != nil {
+		id += "&" + r.bound.CatalogID()
+	}
+	return id
 }
 
 // Allows decides about an access. An exact rule beats prefixes, and a longer prefix beats a shorter
@@ -50,6 +60,9 @@ func (r *Rights) CatalogID() string {
 func (r *Rights) Allows(a Access) bool {
 	if r.all {
 		return true
+	}
+	if r.bound != nil && !r.bound.Allows(a) {
+		return false
 	}
 	if !r.allows(a, func(of *Rules) *table { return &of.tables[a.Resource] }) {
 		return false

@@ -124,7 +124,7 @@ func (d *directory) readAll() {
 func (d *directory) read(id member.NodeID) {
 	m, known := d.node.LookupID(id)
 	meta := d.node.LastMetaOf(id)
-	name := string(meta[services.DatacenterKey])
+	name := cmp.Or(string(meta[services.DatacenterKey]), services.DefaultDatacenter) // release 0.10 publishes no default
 	isAgent := meta[services.VersionKey] != nil
 	isMisnamed := known && isAgent && name != d.own
 	if isMisnamed {

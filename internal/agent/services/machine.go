@@ -18,7 +18,7 @@ type Config struct {
 	Saved iter.Seq[[]byte]
 	// Guard treats instances without [GuardMeta] as if it were "true".
 	Guard bool
-	// Datacenter is that of all nodes. Empty: the zone of each is its datacenter.
+	// Datacenter is that of all nodes. Default [DefaultDatacenter].
 	Datacenter string
 	// OutputInterval is the least time between two outputs of a check in the catalogue, while its status stays
 	// the same. Default [OutputInterval]; a negative one is none.
@@ -52,7 +52,7 @@ func New(now time.Time, cfg Config) (*Machine, error) {
 	}
 	m := &Machine{step: step{now: now}}
 	m.connect(&cfg)
-	m.members.datacenter, m.externals.datacenter = cfg.Datacenter, cfg.Datacenter
+	m.members.datacenter = cmp.Or(cfg.Datacenter, DefaultDatacenter)
 	m.own.indexes.begin(reserved, cfg.Self.ID)
 	m.own.hosts.self = m.own.hosts.set(string(cfg.Self.ID[:]), m.members.nodeOf(&cfg.Self), reachable)
 	m.standIn.port = int(cfg.Self.Addr.Port())

@@ -3,7 +3,6 @@ package storedquery
 import (
 	"cmp"
 	"context"
-	"maps"
 	"math"
 	"math/rand/v2"
 	"net/netip"
@@ -27,9 +26,6 @@ type Node interface {
 
 // Call is what a client adds to a query.
 type Call struct {
-	// Zone is where the search begins, if zones take the place of datacenters. If it is empty, a query
-	// with failover begins in the agent's zone, and one without covers all zones.
-	Zone   string
 	Near   string       // replaces that of the query
 	Client netip.Prefix // for Near "_ip"
 	Token  string       // for other datacenters
@@ -54,26 +50,17 @@ type Outcome struct {
 // Run executes a query. It fails if it finds nothing and a datacenter is unreachable.
 func (s *Store) Run(ctx context.Context, q *api.ServiceQuery, call Call) (out Outcome, err error) {
 	local, fed := s.cfg.Catalog.Resolve(q.Service), s.cfg.Federation
-	in := places{first: cmp.Or(call.Zone, s.cfg.Node.Self().Zone, services.DefaultDatacenter)}
-	everywhere := fed != nil || call.Zone == "" && !hasFailover(q)
+	in := places{first: services.DefaultDatacenter, others: func() []string { return s.datacenters()[1:] }}
 	if fed != nil {
 		in.first = fed.Datacenter()
-	}
-	in.others = func() []string {
-		if fed != nil {
-			return fed.Datacenters()[1:]
-		}
-		return slices.DeleteFunc(Zones(s.cfg.Node), func(zone string) bool { return zone == in.first })
 	}
 	remote, staleness := make(map[string]*federation.Listing), make(map[string]federation.Staleness)
 	in.instances = func(name string) ([]services.Instance, error) {
 		if q.Service == "" { // a template has made it so
 			return nil, nil
 		}
-		if fed == nil || name == in.first {
-			return slices.DeleteFunc(slices.Clone(local.Instances), func(i services.Instance) bool {
-				return !everywhere && i.Node.Datacenter != name || !call.Sees(&i)
-			}), nil
+		if name == in.first {
+			return slices.DeleteFunc(slices.Clone(local.Instances), func(i services.Instance) bool { return !call.Sees(&i) }), nil
 		}
 		l, receipt, err := fed.Service(ctx, federation.Lookup{Datacenter: name, Name: q.Service, Token: call.Token})
 		if err != nil {
@@ -141,17 +128,4 @@ func SortByDistance[T any](node Node, from member.NodeID, items []T, nodeOf func
 		}
 	}
 	slices.SortStableFunc(items, func(a, b T) int { return cmp.Compare(trips[nodeOf(&a)], trips[nodeOf(&b)]) })
-}
-
-// Zones returns the zones of all members: that of this node, then the others by round trip.
-func Zones(node Node) []string {
-	self := node.Self()
-	trips := map[string]time.Duration{cmp.Or(self.Zone, services.DefaultDatacenter): -1}
-	for _, m := range node.Members() {
-		zone, rtt := cmp.Or(m.Zone, services.DefaultDatacenter), distance(node, self.ID, m.ID)
-		if least, there := trips[zone]; !there || rtt < least {
-			trips[zone] = rtt
-		}
-	}
-	return slices.SortedFunc(maps.Keys(trips), func(a, b string) int { return cmp.Or(cmp.Compare(trips[a], trips[b]), cmp.Compare(a, b)) })
 }

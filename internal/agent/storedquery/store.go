@@ -24,7 +24,7 @@ type Config struct {
 	Node    Node
 	Catalog *catalog.Reader
 	Logger  *slog.Logger
-	// Federation has the other datacenters. If it is nil, zones take their place.
+	// Federation has the other datacenters. If it is nil, there is only the default one.
 	Federation *federation.Federation
 	// Strict keeps the name of a service from working as a query.
 	Strict bool
@@ -204,12 +204,17 @@ func (s *Store) RememberNames(ctx context.Context) error {
 	return nil
 }
 
+// datacenters returns this datacenter, and then the others by round trip.
+func (s *Store) datacenters() []string {
+	if s.cfg.Federation == nil {
+		return []string{catalog.DefaultDatacenter}
+	}
+	return s.cfg.Federation.Datacenters()
+}
+
 // Unknown returns the datacenters in the failover of a query that this agent does not know.
 func (s *Store) Unknown(q *api.ServiceQuery) []string {
-	known := Zones(s.cfg.Node)
-	if s.cfg.Federation != nil {
-		known = s.cfg.Federation.Datacenters()
-	}
+	known := s.datacenters()
 	return slices.DeleteFunc(slices.Clone(q.Failover.Datacenters), func(name string) bool {
 		isVariable := strings.Contains(name, "${")
 		return isVariable || slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, name) })

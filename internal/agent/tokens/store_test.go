@@ -241,7 +241,7 @@ func TestTheRevocationOfALocalTokenSparesThoseOfOtherDatacenters(t *testing.T) {
 					check(t, err)
 				}
 			}
-			if _, err := secondary.Resolve(hash, "", time.Now()); (err == nil) != c.works {
+			if _, err := secondary.Resolve(hash, acl.Place{}, time.Now()); (err == nil) != c.works {
 				t.Errorf("%+v: in the other datacenter: %v", c, err)
 			}
 		})

@@ -71,7 +71,7 @@ func requireDatacenter(ctx context.Context, to *client.Client, consuls string) e
 		return err
 	}
 	if info.Datacenter != "" && !strings.EqualFold(info.Datacenter, consuls) {
-		return fmt.Errorf("this Consul is of the datacenter %s, and this hearsay of %s: name a Consul agent of %[2]s", consuls, info.Datacenter)
+		return fmt.Errorf("this Consul is of the datacenter %s, and this hearsay of %s: name a Consul agent of %[2]s, or start hearsay with --datacenter %[1]s", consuls, info.Datacenter)
 	}
 	return nil
 }

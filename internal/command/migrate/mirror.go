@@ -460,7 +460,7 @@ func (r *round) copyNode(ctx context.Context) error {
 	if name := theirs.Config.NodeName; name != info.Self.Name {
 		r.Warn(fmt.Sprintf("the node is %q in Consul and %q in hearsay: start the agent with --name %s", name, info.Self.Name, name))
 	}
-	if dc := theirs.Config.Datacenter; dc != cmp.Or(info.Datacenter, info.Self.Zone, "dc1") {
+	if dc := theirs.Config.Datacenter; dc != cmp.Or(info.Datacenter, "dc1") {
 		r.Warn(fmt.Sprintf("the datacenter is %q in Consul, and hearsay does not know that name: start the agent with --datacenter %s", dc, dc))
 	}
 	ours, err := r.To.Meta(ctx)
