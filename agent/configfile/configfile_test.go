@@ -65,6 +65,7 @@ strict-ready = true
 strict-checks = true
 data-owner = "blue"
 node-meta = ["rack=a,b", "row=1"]
+http-read-networks = ["10.0.0.0/8"]
 http-write-networks = ["172.17.0.0/16"]
 acl-secrets-key-file = "key"
 dns-only-passing = true
@@ -105,7 +106,7 @@ func TestEveryKeyIsRead(t *testing.T) {
 		"dns": "127.0.0.1:8600", "dns-domain": "example.org", "dns-recursors": "10.0.0.53:53", "dns-ttls": "web=10s,*=5s", "dns-packet-max": "2048",
 		"check-update-interval": "0s", "discard-check-output": "true",
 		"service-dir": "services", "service-guard": "true", "check-commands": "true", "check-networks": "10.0.0.0/8,::1", "leave-timeout": "2s", "list-left": "12h",
-		"forget-dead-after": "10m", "node-meta": `rack=a\,b,row=1`, "http-write-networks": "172.17.0.0/16", "acl-secrets-key-file": "key", "dns-only-passing": "true", "dns-truncate": "false",
+		"forget-dead-after": "10m", "node-meta": `rack=a\,b,row=1`, "http-read-networks": "10.0.0.0/8", "http-write-networks": "172.17.0.0/16", "acl-secrets-key-file": "key", "dns-only-passing": "true", "dns-truncate": "false",
 		"gateway-indexes": "true", "dns-prefer-zone": "true", "strict-ready": "true", "strict-checks": "true", "data-owner": "blue",
 		"etcd": "https://a:2379,https://b:2379", "etcd-prefixes": "locks/", "etcd-root": "eu/",
 		"etcd-ca": "eca", "etcd-cert": "ec", "etcd-key": "ek", "etcd-user": "hearsay", "etcd-password-file": "password",

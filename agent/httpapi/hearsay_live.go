@@ -32,7 +32,7 @@ func (h *hearsaySelf) live(w http.ResponseWriter, r *http.Request) error {
 		messages := h.node.Messages(ctx)
 		listening.Go(func() {
 			for m := range messages {
-				if callerOf(r).sees(acl.Event, m.Topic) {
+				if !hidesMessages(r) && callerOf(r).sees(acl.Event, m.Topic) {
 					heard.add(&m)
 				}
 			}

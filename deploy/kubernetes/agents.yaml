@@ -102,7 +102,6 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - {name: HEARSAY_DATA, value: "/var/lib/hearsay"}
             - {name: HEARSAY_DATA_OWNER, value: "hearsay.$(RELEASE_NAMESPACE)"}
-            - {name: HEARSAY_DATACENTER, value: "dc1"}
             - {name: HEARSAY_DNS, value: ":8600"}
             - {name: HEARSAY_HTTP, value: ":8500"}
             - {name: HEARSAY_HTTP_HOSTS, value: "hearsay hearsay.default hearsay.default.svc hearsay.default.svc.cluster.local"}

@@ -290,6 +290,20 @@ func (s *apiServer) testPreferZone(t *testing.T) {
 	}
 }
 
+func TestReadNetworksReachTheAgentsUnlessReadsNeedTokens(t *testing.T) {
+	const networks = "--set=httpReadNetworks={10.244.0.0/16,fd00::/64}"
+	text, err := helm(t, "template", "hearsay", "hearsay", networks)
+	must(t, err)
+	if !strings.Contains(text, `{name: HEARSAY_HTTP_READ_NETWORKS, value: "10.244.0.0/16,fd00::/64"}`) {
+		t.Errorf("the agents lack the networks:\n%s", text)
+	}
+	for _, flag := range []string{"--set=acl=enforce", "--set=settings.require-token=true"} {
+		if _, err := helm(t, "template", "hearsay", "hearsay", networks, flag); err == nil {
+			t.Errorf("%s is accepted, although the agents would not start", flag)
+		}
+	}
+}
+
 func TestServicesPreferTheZoneInTheWordsOfTheirKubernetes(t *testing.T) {
 	for version, want := range map[string]string{"1.30.0": "", "v1.31.2-eks-1": "PreferClose", "1.35.0": "PreferSameZone"} {
 		text, err := helm(t, "template", "hearsay", "hearsay", "--set=dnsPreferZone=true", "--kube-version="+version)

@@ -116,7 +116,6 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - {name: HEARSAY_DATA, value: "/var/lib/hearsay"}
             - {name: HEARSAY_DATA_OWNER, value: "volume"}
-            - {name: HEARSAY_DATACENTER, value: "dc1"}
             - {name: HEARSAY_DNS, value: ":8600"}
             - {name: HEARSAY_HTTP, value: ":8500"}
             - {name: HEARSAY_HTTP_HOSTS, value: "hearsay hearsay.default hearsay.default.svc hearsay.default.svc.cluster.local $(HEARSAY_NAME).hearsay-members $(HEARSAY_NAME).hearsay-members.default"}

@@ -276,7 +276,8 @@ func (o *operator) wantImage(tag string) {
 }
 
 // playManifest runs today's image in a manifest of a release, made as demanding as a user may have written it: DNS
-// lists only ready pods, and each pod starts only when the one before is ready.
+// lists only ready pods, and each pod starts only when the one before is ready. The first pod finds no seed then, and needs
+// hearsay bootstrap.
 func (o *operator) playManifest(tree string) {
 	text, err := os.ReadFile(filepath.Join(tree, "deploy/kubernetes/cluster.yaml"))
 	must(o.t, err)
@@ -285,6 +286,7 @@ func (o *operator) playManifest(tree string) {
 	must(o.t, os.WriteFile(filepath.Join(o.dir, "cluster.yaml"), []byte(manifest), 0o600))
 	secret, _, _ := strings.Cut(o.section("install.md", "Kubernetes", 1)[0], "helm ")
 	o.run(secret + "kubectl apply -f cluster.yaml")
+	o.run("for try in $(seq 120); do kubectl exec hearsay-0 -- hearsay bootstrap && exit 0; sleep 1; done; exit 1")
 	members := o.awaitCluster(3)
 	o.put("dark")
 	o.wantWhole(members, "dark")

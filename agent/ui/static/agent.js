@@ -24,6 +24,13 @@ let asking;
 /** The stream without which no page works. */
 const livePath = "/v1/hearsay/live";
 
+/** Whether that stream needs a token. Otherwise the reader may do without one, and look at other pages. */
+let liveRefused = false;
+
+/** Whether the reader has declined to give a token on this page. */
+let declined = false;
+globalThis.addEventListener?.("hashchange", () => { declined = false; });
+
 /** Asks for another token. */
 export function changeToken() {
 	return askToken("");
@@ -36,9 +43,12 @@ function askToken(why) {
 		/** @type {HTMLElement} */ (dialog.querySelector("[role=alert]")).textContent = why;
 		const input = /** @type {HTMLInputElement} */ (dialog.querySelector("input"));
 		dialog.addEventListener("close", () => {
-			if (input.value) { // else the dialog was dismissed
+			if (input.value && dialog.returnValue !== "cancel") {
 				sessionStorage.setItem(tokenKey, input.value.trim());
+			} else {
+				declined = true;
 			}
+			dialog.returnValue = "";
 			input.value = "";
 			asking = undefined;
 			resolve();
@@ -63,15 +73,19 @@ export async function ask(path, signal, request) {
 		if (token || answer.status === 403) {
 			/** @type {HTMLElement} */ (document.getElementById("change-token")).hidden = false;
 		}
+		if (path === livePath) {
+			liveRefused = answer.status === 403;
+		}
 		if (answer.ok) {
 			return answer;
 		}
 		const { error, reason = answer.headers.get("X-Hearsay-Reason") } = problemIn(await answer.text());
 		if (reason === "token_required" || (reason === "permission_denied" && path === livePath)) {
-			if (token === sessionStorage.getItem(tokenKey)) { // else another one was entered meanwhile
+			const mayAsk = request || liveRefused || !declined;
+			if (mayAsk && token === sessionStorage.getItem(tokenKey)) { // else another one was entered meanwhile
 				await askToken(!token ? "" : reason === "token_required" ? "This agent does not know that token." : error);
 			}
-			if (!request || token !== sessionStorage.getItem(tokenKey)) { // a change is not tried again without another token
+			if ((!request && liveRefused) || token !== sessionStorage.getItem(tokenKey)) { // a change is not tried again without another token
 				continue;
 			}
 		}
@@ -124,7 +138,7 @@ async function seen(signal) {
  *
  * @param {string} path
  * @param {AbortSignal} signal
- * @param {{ event: (name: string, data: any) => void, open?: () => void, lost?: () => void }} on
+ * @param {{ event: (name: string, data: any) => void, open?: () => void, lost?: () => void, refused?: (why: string) => void }} on
  * @param {number} [patience] after how many milliseconds without an event the stream counts as lost
  */
 export async function follow(path, signal, on, patience) {
@@ -157,6 +171,9 @@ export async function follow(path, signal, on, patience) {
 			}
 			if (!silent && !(error instanceof Refused) && !(error instanceof TypeError)) { // TypeError: no connection
 				throw error;
+			}
+			if (error instanceof Refused) {
+				on.refused?.(error.message);
 			}
 		} finally {
 			clearTimeout(timer);

@@ -19,7 +19,7 @@ image:
 # secrets for a private registry, such as [{name: registry}]
 imagePullSecrets: []
 
-# The secret holds the key of the cluster, ring.key, and the token that writes need, token:
+# The secret holds the key of the cluster, ring.key, and the token for writes and for reading keys, token:
 #   hearsay init --dir secret
 #   head -c 24 /dev/urandom | base64 | tr -d '\n' > secret/token
 #   kubectl create secret generic hearsay --from-file=secret
@@ -39,6 +39,9 @@ tls:
 acl: "off"
 # DNS and requests without a token get the rights of default-token in the secret, not those of the anonymous token.
 aclDefaultToken: false
+# Unless ACLs are enforced, a pod without a token reads only services, members and metrics. Pods in these networks, such as
+# [10.244.0.0/16], may also read all keys, backups, messages and the log.
+httpReadNetworks: []
 
 # DNS answers with the instances in the agent's zone, if any are usable. A zone with few instances then takes all of its
 # own traffic. From Kubernetes 1.31 on, the Services also prefer agents in the caller's zone. If CoreDNS forwards the

@@ -204,7 +204,7 @@ func (s *survey) listeners(out *settings, f *folder) {
 	}
 }
 
-// writers sets who may write without a token, for a Consul that others than its own host can reach. Consul does not
+// writers sets who may write without a token, and says who may read, for a Consul that others than its own host can reach. Consul does not
 // tell who its clients are, so the operator must.
 func (s *survey) writers(out *settings, f *folder) {
 	allowed := textsOf(f.settings["http_config.allow_write_http_from"])
@@ -219,6 +219,10 @@ func (s *survey) writers(out *settings, f *folder) {
 		add(&s.Blocks, "Containers and other hosts may register and write at this Consul without a token, and hearsay would refuse them. "+
 			"Name their networks with --write-networks, as in --write-networks 172.17.0.0/16, or give --write-networks none if they only read. "+
 			"That sets http-write-networks.")
+	}
+	if !s.self.DebugConfig.ACLsEnabled {
+		add(&s.Differs, "Containers and other hosts may read keys and events at this Consul without a token. At hearsay they read only "+
+			"services, members and metrics, unless they may write. Add the networks of those that read keys or events to http-read-networks.")
 	}
 }
 

@@ -110,6 +110,7 @@ func TestMigrationAsksWhoWritesWithoutAToken(t *testing.T) {
 		{"", "--write-networks none", 0, "dns-only-passing = true"},
 		{"", "--write-networks none", 0, "dns-truncate = false"},
 		{"", "--write-networks 172.17.0.0/16", 0, "http-write-networks = ['172.17.0.0/16']"},
+		{"", "--write-networks none", 0, "http-read-networks"},
 		{"", "--write-networks docker", 2, "want a network"},
 		{`http_config { allow_write_http_from = ["10.0.0.0/8"] }`, "", 0, "http-write-networks = ['10.0.0.0/8']"},
 	} {

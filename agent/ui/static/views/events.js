@@ -36,7 +36,8 @@ export function eventsPage({ root, cluster, signal }) {
 	const note = h("p", { class: "empty" }, "Nothing has happened yet.");
 	const search = h("input", { type: "search", "aria-label": "Filter events", placeholder: "Member, key, service or topic" });
 	const pause = h("button", { class: "plain", type: "button", "aria-pressed": "false" }, "Pause");
-	root.append(h("div", { class: "head" }, h("h1", {}, "Events"), pause), h("section", { class: "panel" }, h("label", { class: "search" }, search), log, note));
+	const refusal = h("p", { class: "quiet", role: "alert", hidden: true });
+	root.append(h("div", { class: "head" }, h("h1", {}, "Events"), pause), refusal, h("section", { class: "panel" }, h("label", { class: "search" }, search), log, note));
 	const show = () => {
 		const wanted = search.value.trim().toLowerCase();
 		const found = all.filter((e) => sentence(e, cluster).toLowerCase().includes(wanted) || e.kind.includes(wanted));
@@ -83,6 +84,11 @@ export function eventsPage({ root, cluster, signal }) {
 		soon();
 	};
 	follow("/v1/hearsay/events?recent", signal, {
+		open: () => { refusal.hidden = true; },
+		refused: (why) => {
+			refusal.textContent = why;
+			refusal.hidden = false;
+		},
 		event: (kind, data) => {
 			const ownKey = kind.startsWith("fact-") && data.key?.startsWith("hearsay/"); // services come below, decoded
 			if (!ownKey && (kind !== "resync" || data.count)) {

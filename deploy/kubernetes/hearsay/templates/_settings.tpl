@@ -63,15 +63,13 @@ headless, because a cluster IP leads each connection to one random pod, so pods 
 }}
 {{- /* Releases share the directory of a node. A volume may be left from another secret, or be restored under another name. */}}
 {{- $_ := set $all "data-owner" (eq .Values.kind "DaemonSet" | ternary (printf "%s.$(RELEASE_NAMESPACE)" .Release.Name) "volume") }}
-{{- /* The chart's Service lists pods that are not ready. Another one may not, and its first pod would wait for ever. */}}
+{{- /* The chart's Service lists pods that are not ready. Another one may not, and the last agent would then wait for ever after a restart. */}}
 {{- if regexMatch (printf "(^|[,;\\s])%s-members($|[,;:.\\s])" $name) (get $given "join" | default $all.join) }}{{ $_ := set $all "strict-ready" "true" }}{{ end }}
 {{- /* The short names of the pod itself. Kubernetes expands the variable, which is the pod's name. */}}
 {{- if and (eq .Values.kind "StatefulSet") (not (hasKey $given "name")) }}
   {{- $pod := printf "$(HEARSAY_NAME).%s-members" $name }}
   {{- $_ := set $all "http-hosts" (printf "%s %s %s.%s" (get $all "http-hosts") $pod $pod .Release.Namespace) }}
 {{- end }}
-{{- /* Otherwise the zone label of a pod would become the name of its datacenter. */}}
-{{- if not (hasKey $given "zone") }}{{ $_ := set $all "datacenter" "dc1" }}{{ end }}
 {{- $tls := .Values.tls | default dict }}
 {{- if $tls.secret }}
   {{- /* Commands in the container use the first address. */}}
@@ -86,12 +84,18 @@ headless, because a cluster IP leads each connection to one random pod, so pods 
 {{- if not (has $acl (list "off" "log" "enforce")) }}{{ fail "acl: want off, log or enforce" }}{{ end }}
 {{- if ne $acl "off" }}
   {{- $_ := set $all "acl" $acl }}
+  {{- /* Stored policies for dc1 were written for all pods. Under the mere default they would grant nothing in a pod with a zone label. */}}
+  {{- if not (hasKey $given "zone") }}{{ $_ := set $all "datacenter" "dc1" }}{{ end }}
   {{- if include "hearsay.isOn" .Values.aclDefaultToken }}{{ $_ := set $all "acl-default-token-file" "/etc/hearsay/default-token" }}{{ end }}
 {{- end }}
+{{- with include "hearsay.text" .Values.httpReadNetworks }}{{ $_ := set $all "http-read-networks" . }}{{ end }}
 {{- if include "hearsay.isOn" .Values.dnsPreferZone }}{{ $_ := set $all "dns-prefer-zone" "true" }}{{ end }}
 {{- $etcd := include "hearsay.etcdSettings" . | fromJson }}
 {{- $all = merge $all $etcd }}
 {{- range $key, $value := $given }}{{ $_ := set $all $key $value }}{{ end }}
+{{- if and (get $all "http-read-networks") (get (include "hearsay.protections" $all | fromJson) "access control for reads") }}
+  {{- fail "httpReadNetworks cannot be used with acl enforce or require-token: remove it, and give those pods tokens" }}
+{{- end }}
 {{- if and $etcd (not (and (get $all "etcd") (get $all "etcd-prefixes"))) }}{{ fail "etcd: set both etcd.urls and etcd.prefixes" }}{{ end }}
 {{- if and (get $etcd "etcd-user") (not (get $all "etcd-password-file")) }}{{ fail "etcd.user needs etcd.passwordSecret" }}{{ end }}
 {{- toJson $all }}
