@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
@@ -82,11 +81,5 @@ func TestGatewayIndexesAreTheSameAtAllAgents(t *testing.T) {
 				t.Errorf("%s at %s:\n%s\nat the remote gateway:\n%s", path, s.cfg.Name, got, want)
 			}
 		}
-	}
-}
-
-func TestGatewayIndexesNeedADatacenter(t *testing.T) {
-	if err := (Config{Security: Dev, GatewayIndexes: true}).Validate(); !strings.Contains(fmt.Sprint(err), "gateway-indexes needs datacenter") {
-		t.Errorf("the error is %v", err)
 	}
 }

@@ -308,20 +308,22 @@ func TestMembersWithAnotherDatacenterNameWarn(t *testing.T) {
 	b.until("peer=a other=eu", b.logged)
 }
 
-func TestStoredQueriesFailOverBetweenZonesWithoutTheSetting(t *testing.T) {
+func TestStoredQueriesCoverAllZonesOfTheDefaultDatacenter(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	a, b := w.agent("", "a", func(c *Config) { c.Zone = "A" }), w.agent("", "b", func(c *Config) { c.Zone = "B" })
 	a.write("PUT", "/v1/agent/service/register", `{"Name": "web", "Address": "10.0.0.1"}`, "200")
-	b.write("PUT", "/v1/agent/service/register", `{"Name": "web", "Address": "10.0.0.2"}`, "200")
 	a.write("PUT", "/v1/agent/service/register", `{"Name": "site", "Address": "10.0.0.3"}`, "200")
 	a.resolves("site.query", "10.0.0.3")
 	b.reads("/v1/query", "200 []")
 	b.write("POST", "/v1/query", `{"Name": "site", "Service": {"Service": "web", "Failover": {"NearestN": 1}}}`, "200")
 	a.resolves("site.query", "10.0.0.1")
-	a.resolves("site.query.b", "10.0.0.2")
+	b.resolves("site.query.dc1", "10.0.0.1")
+	b.reads("/v1/catalog/datacenters", `200 ["dc1"]`)
+	b.write("PUT", "/v1/agent/service/register", `{"Name": "web", "Address": "10.0.0.2"}`, "200")
 	a.write("PUT", "/v1/agent/service/deregister/web", "", "200")
-	a.reads("/v1/query/site/execute", `"Datacenter":"B","Failovers":1`)
+	a.resolves("site.query", "10.0.0.2")
+	a.reads("/v1/query/site/execute", `"Datacenter":"dc1","Failovers":0`)
 
 	all, index := a.queries.List()
 	q, c := all[0], clientOf(t, b.Agent)

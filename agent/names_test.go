@@ -76,7 +76,7 @@ func (noNames) LookupNetIP(context.Context, string, string) ([]netip.Addr, error
 	return nil, &net.DNSError{Err: "no such host", IsNotFound: true}
 }
 
-func TestAnAgentWhoseSeedHasNoAddressIsReadyAndDeniesNothing(t *testing.T) {
+func TestAnAgentWhoseSeedHasNoAddressIsNotReadyAndDeniesNothing(t *testing.T) {
 	cfg := config("a", secret(t))
 	cfg.DNS, cfg.Seeds = "127.0.0.1:0", []string{"seed.example"}
 	cfg.Prepare = func(c *hearsay.Config) { c.Resolver = noNames{} }
@@ -88,9 +88,13 @@ func TestAnAgentWhoseSeedHasNoAddressIsReadyAndDeniesNothing(t *testing.T) {
 			t.Fatalf("loading: %v", a.catalog.Loading())
 		}
 	}
-	if err, problem := (surface{a}).Ready(), a.node.Stats().JoinProblem; err != nil || !strings.Contains(problem, "no such host") {
-		t.Errorf("ready: %v, with the problem %q", err, problem)
-	}
+	pollUntil(ctx, t, func() bool {
+		err := (surface{a}).Ready()
+		if !errors.Is(err, door.ErrNoName) {
+			t.Fatalf("ready: %v", err)
+		}
+		return strings.Contains(err.Error(), "no such host")
+	})
 	for _, path := range []string{"/v1/kv/app/mode", "/v1/health/service/db"} {
 		resp, err := http.Get("http://" + a.HTTPAddr().String() + path)
 		if err != nil {

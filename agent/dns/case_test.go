@@ -20,7 +20,7 @@ func TestEveryPartOfANameMatchesInAnyCase(t *testing.T) {
 	})
 	for _, instance := range []catalog.External{
 		{
-			Node:    catalog.Node{Name: "Db.Rack", Address: "10.0.0.1", Datacenter: "West"},
+			Node:    catalog.Node{Name: "Db.Rack", Address: "10.0.0.1"},
 			Service: &catalog.Service{Name: "Web", Tags: []string{"Primary", "Blue.Green"}, Ports: []catalog.Port{{Name: "Admin", Port: 80, Default: true}}},
 		},
 		{Node: catalog.Node{Name: "other", Address: "10.0.0.2"}, Service: &catalog.Service{Name: "wEB", Port: 80}},
@@ -32,7 +32,6 @@ func TestEveryPartOfANameMatchesInAnyCase(t *testing.T) {
 	for _, q := range []api.StoredQuery{
 		{Name: "Tagged", Service: api.ServiceQuery{Service: "WeB", Tags: []string{"priMARY"}}},
 		{Name: "Untagged", Service: api.ServiceQuery{Service: "WeB", Tags: []string{"!priMARY"}}},
-		{Name: "Far", Service: api.ServiceQuery{Service: "WeB", Tags: []string{"!Primary"}, Failover: api.QueryFailover{Datacenters: []string{"Dc1"}}}},
 		{Name: "Any-", Template: api.QueryTemplate{Type: api.NamePrefixMatch}, Service: api.ServiceQuery{Service: "${name.suffix}"}},
 	} {
 		if _, err := s.cfg.Queries.Put(t.Context(), q, func(string) error { return nil }); err != nil {
@@ -40,27 +39,26 @@ func TestEveryPartOfANameMatchesInAnyCase(t *testing.T) {
 		}
 	}
 
-	const west, other, both, empty = "NOERROR A 10.0.0.1", "NOERROR A 10.0.0.2", "NOERROR A 10.0.0.1, A 10.0.0.2", "NOERROR  | SOA consul."
+	const tagged, other, both, empty = "NOERROR A 10.0.0.1", "NOERROR A 10.0.0.2", "NOERROR A 10.0.0.1, A 10.0.0.2", "NOERROR  | SOA consul."
 	for _, q := range []struct{ part, name, want string }{
 		{"service", "Web.Service.Consul", both},
 		{"service", "Web.Query.Consul", both},
 		{"domain", "Web.Service.Example.Org", both},
-		{"tag", "Primary.Web.Service.Consul", west},
-		{"tag", "Blue.Green.Web.Service.Consul", west},
-		{"tag", "_Web._Primary.Service.Consul", west},
+		{"tag", "Primary.Web.Service.Consul", tagged},
+		{"tag", "Blue.Green.Web.Service.Consul", tagged},
+		{"tag", "_Web._Primary.Service.Consul", tagged},
 		{"tag without its service", "_Primary.Service.Consul", empty},
 		{"end of a tag", "Green.Web.Service.Consul", empty},
-		{"port", "Web.Service.Admin.Port.Consul", west},
-		{"node", "Db.Rack.Node.Consul", west},
+		{"port", "Web.Service.Admin.Port.Consul", tagged},
+		{"node", "Db.Rack.Node.Consul", tagged},
 		{"end of a node", "Rack.Node.Consul", empty},
-		{"datacenter", "West.Consul", empty},
-		{"datacenter", "Web.Service.West.Dc.Consul", west},
-		{"datacenter", "Db.Rack.Node.West.Consul", west},
-		{"query and its tag", "Tagged.Query.West.Consul", west},
+		{"datacenter", "Dc1.Consul", empty},
+		{"datacenter", "Web.Service.Dc1.Dc.Consul", both},
+		{"datacenter", "Db.Rack.Node.Dc1.Consul", tagged},
+		{"query and its tag", "Tagged.Query.Dc1.Consul", tagged},
 		{"tag that a query excludes", "Untagged.Query.Consul", other},
-		{"tag that a query excludes", "Untagged.Query.West.Consul", "NXDOMAIN  | SOA consul."},
-		{"datacenter of a failover", "Far.Query.West.Consul", other},
-		{"template", "Any-Web.Query.West.Consul", west},
+		{"unknown datacenter", "Untagged.Query.Mars.Consul", "NXDOMAIN  | SOA consul."},
+		{"template", "Any-Web.Query.Dc1.Consul", both},
 	} {
 		for _, name := range []string{q.name, strings.ToLower(q.name), strings.ToUpper(q.name)} {
 			if got := told(s.ask(name, miekg.TypeA)); got != q.want {

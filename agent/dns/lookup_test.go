@@ -8,7 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 )
 
-func TestHealthZoneAndAddressesDecideAnAnswer(t *testing.T) {
+func TestHealthDatacenterAndAddressesDecideAnAnswer(t *testing.T) {
 	s, c := serverOf(t, nil)
 	dualStack := map[string]string{taggedV4: "10.0.1.4", taggedV6: "2001:db8::4"}
 	for _, instance := range []struct {
@@ -17,7 +17,7 @@ func TestHealthZoneAndAddressesDecideAnAnswer(t *testing.T) {
 		node    catalog.Node
 	}{
 		{"web", catalog.Passing, catalog.Node{Name: "a", Address: "10.0.0.1"}},
-		{"web", catalog.Warning, catalog.Node{Name: "b", Address: "10.0.0.2", Datacenter: "west"}},
+		{"web", catalog.Warning, catalog.Node{Name: "b", Address: "10.0.0.2", Meta: map[string]string{"zone": "west"}}},
 		{"web", catalog.Critical, catalog.Node{Name: "c", Address: "10.0.0.3"}},
 		{"web", catalog.Passing, catalog.Node{Name: "alias", Address: "www.example.net"}},
 		{"dual", catalog.Passing, catalog.Node{Name: "d", Address: "10.0.0.4", Tagged: dualStack}},
@@ -39,8 +39,8 @@ func TestHealthZoneAndAddressesDecideAnAnswer(t *testing.T) {
 		}
 	}
 	want("web.service.consul", miekg.TypeA, "NOERROR A 10.0.0.1, A 10.0.0.2")
-	want("web.service.west.consul", miekg.TypeSRV, "NOERROR SRV 1 2 80 b.node.west.consul. |  | A 10.0.0.2")
-	want("a.node.west.consul", miekg.TypeA, "NXDOMAIN  | SOA consul.")
+	want("b.node.dc1.consul", miekg.TypeA, "NOERROR A 10.0.0.2")
+	want("b.node.west.consul", miekg.TypeA, "NXDOMAIN  | SOA consul.")
 	want("dual.service.consul", miekg.TypeANY, "NOERROR A 10.0.1.4, AAAA 2001:db8::4")
 	want("self.service.consul", miekg.TypeA, "NOERROR A 127.0.0.1")
 	want("1.0.0.10.in-addr.arpa", miekg.TypeA, "NOERROR  | SOA consul.")

@@ -36,8 +36,9 @@ func (d *derived[T]) get(c *catalog.Reader, t catalog.Topic, derive func(*catalo
 }
 
 type nodeNames struct {
-	bySuffix  map[string][]*catalog.Node // by what follows each dot of the name
-	byAddress byAddress[*catalog.Node]
+	bySuffix   map[string][]*catalog.Node // by what follows each dot of the name
+	datacenter string                     // of all nodes
+	byAddress  byAddress[*catalog.Node]
 }
 
 // byAddress has things by their IP addresses, in the order of these. One thing is there once for each.
@@ -88,6 +89,7 @@ func namesOfNodes(c *catalog.Reader) *nodeNames {
 		for _, rest, more := strings.Cut(strings.ToLower(node.Name), "."); more; _, rest, more = strings.Cut(rest, ".") {
 			of.bySuffix[rest] = append(of.bySuffix[rest], node)
 		}
+		of.datacenter = strings.ToLower(node.Datacenter)
 		of.byAddress.add(node, addressesOf(node)...)
 	}
 	of.byAddress.sort()

@@ -7,7 +7,6 @@ import (
 	miekg "github.com/miekg/dns"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
 )
 
 func TestThePreferredZoneAppliesAfterTagsHealthAndRecordType(t *testing.T) {
@@ -18,12 +17,12 @@ func TestThePreferredZoneAppliesAfterTagsHealthAndRecordType(t *testing.T) {
 		tag    string
 		status catalog.Status
 	}{
-		{catalog.Node{Address: "10.0.0.0", Datacenter: "A"}, "both", catalog.Passing},
+		{catalog.Node{Address: "10.0.0.0", Meta: map[string]string{"zone": "A"}}, "both", catalog.Passing},
 		{catalog.Node{Address: "10.0.0.1", Meta: map[string]string{"zone": "a"}}, "slow", catalog.Warning},
-		{catalog.Node{Address: "10.0.0.2", Datacenter: "a"}, "far", catalog.Critical},
-		{catalog.Node{Address: "10.0.0.3", Datacenter: "b"}, "far", catalog.Passing},
-		{catalog.Node{Address: "10.0.0.4", Datacenter: "b"}, "both", catalog.Passing},
-		{catalog.Node{Address: "2001:db8::5", Datacenter: "c"}, "slow", catalog.Passing},
+		{catalog.Node{Address: "10.0.0.2", Meta: map[string]string{"zone": "a"}}, "far", catalog.Critical},
+		{catalog.Node{Address: "10.0.0.3", Meta: map[string]string{"zone": "b"}}, "far", catalog.Passing},
+		{catalog.Node{Address: "10.0.0.4", Meta: map[string]string{"zone": "b"}}, "both", catalog.Passing},
+		{catalog.Node{Address: "2001:db8::5", Meta: map[string]string{"zone": "c"}}, "slow", catalog.Passing},
 	} {
 		n.node.Name = fmt.Sprint("x", i)
 		err := c.RegisterNode(t.Context(), catalog.External{
@@ -46,20 +45,16 @@ func TestThePreferredZoneAppliesAfterTagsHealthAndRecordType(t *testing.T) {
 	}
 	const all = "A 10.0.0.0, A 10.0.0.1, A 10.0.0.3, A 10.0.0.4"
 	want("web.service", miekg.TypeA, "A 10.0.0.0, A 10.0.0.1")
-	want("_web._both.service", miekg.TypeSRV, "SRV 1 1 80 x0.node.A.consul. |  | A 10.0.0.0")
+	want("_web._both.service", miekg.TypeSRV, "SRV 1 1 80 x0.node.dc1.consul. |  | A 10.0.0.0")
 	want("far.web.service", miekg.TypeA, "A 10.0.0.3")
 	want("web.service", miekg.TypeAAAA, "AAAA 2001:db8::5")
-	want("web.service.b", miekg.TypeA, "A 10.0.0.3, A 10.0.0.4")
+	want("web.service.dc1", miekg.TypeA, all)
 	want("web.query", miekg.TypeA, all)
 	zone = "b"
 	want("web.service", miekg.TypeA, "A 10.0.0.3, A 10.0.0.4")
 	for _, zone = range []string{"c", "unknown", ""} {
 		want("web.service", miekg.TypeA, all)
 	}
-
-	// A datacenter is no zone if the agent has a datacenter.
-	zone, s.kept, s.cfg.Federation = "a", nil, new(federation.Federation)
-	want("web.service", miekg.TypeA, "A 10.0.0.1")
 }
 
 func TestLastResortsAreNotPreferred(t *testing.T) {
@@ -74,7 +69,7 @@ func TestNoZoneIsPreferredWithoutTheSettingOrInANamedDatacenter(t *testing.T) {
 	zone := ""
 	s, c := serverOf(t, func(cfg *Config) { cfg.PreferredZone = func() string { return zone } })
 	for i, meta := range []map[string]string{{"zone": "a"}, nil} {
-		node := catalog.Node{Name: fmt.Sprint("x", i), Address: fmt.Sprint("10.0.0.", i), Datacenter: "east", Meta: meta}
+		node := catalog.Node{Name: fmt.Sprint("x", i), Address: fmt.Sprint("10.0.0.", i), Meta: meta}
 		if err := c.RegisterNode(t.Context(), catalog.External{Node: node, Service: &catalog.Service{Name: "web"}}); err != nil {
 			t.Fatal(err)
 		}
@@ -88,7 +83,7 @@ func TestNoZoneIsPreferredWithoutTheSettingOrInANamedDatacenter(t *testing.T) {
 		}
 	}
 	zone = "a"
-	wantBoth("web.service.east")
-	zone, s.cfg.Federation = "", new(federation.Federation) // the second node is then in no zone
+	wantBoth("web.service.dc1")
+	zone = "" // the second node is in no zone either
 	wantBoth("web.service")
 }

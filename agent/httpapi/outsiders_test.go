@@ -16,7 +16,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
-const otherHost = "10.0.0.2:5"
+const outsider = "10.0.0.2:5"
 
 // readFrom makes a read from an address. A stream ends at once.
 func readFrom(s *Server, remote, secret, path string) *httptest.ResponseRecorder {
@@ -39,7 +39,7 @@ func TestWhichEndpointsAreClosedToOtherHosts(t *testing.T) {
 	names := regexp.MustCompile(`\{\w+\}`)
 	var closed []string
 	for _, e := range slices.Concat(s.consulEndpoints(), s.endpoints(), s.kv) {
-		if e.method == http.MethodGet && s.isClosedTo(from(otherHost, e.method, names.ReplaceAllString(e.path, "a"))) {
+		if e.method == http.MethodGet && s.isClosedTo(from(outsider, e.method, names.ReplaceAllString(e.path, "a"))) {
 			closed = append(closed, strings.TrimPrefix(e.path, "/v1/"))
 		}
 	}
@@ -65,21 +65,21 @@ func TestOtherHostsReadKeysOnlyWithATokenOrFromAListedNetwork(t *testing.T) {
 		a.must("PUT", "/v1/kv/db", "private")
 		for _, path := range private {
 			for _, secret := range []string{"", "a-wrong-token"} {
-				w := readFrom(a.server, otherHost, secret, path)
+				w := readFrom(a.server, outsider, secret, path)
 				if w.Code == http.StatusOK || strings.Contains(w.Body.String(), "private") {
 					t.Errorf("%s, %s with %q: %d %s", mode, path, secret, w.Code, w.Body)
 				}
 			}
 		}
-		if w := readFrom(a.server, otherHost, "", "/v1/kv/db"); !isRefusedOutsider(w) {
+		if w := readFrom(a.server, outsider, "", "/v1/kv/db"); !isRefusedOutsider(w) {
 			t.Errorf("%s: the refusal is %d %s", mode, w.Code, w.Body)
 		}
 		for _, path := range []string{"/v1/health/service/web", "/v1/hearsay/members", "/v1/hearsay/events?kind=joined", "/readyz", "/ui/"} {
-			if w := readFrom(a.server, otherHost, "", path); isRefusedOutsider(w) {
+			if w := readFrom(a.server, outsider, "", path); isRefusedOutsider(w) {
 				t.Errorf("%s, %s: %d %s", mode, path, w.Code, w.Body)
 			}
 		}
-		for remote, secret := range map[string]string{otherHost: master, "127.0.0.1:5": "", "10.0.0.1:5": "", "10.1.0.2:5": "", "10.2.0.2:5": ""} {
+		for remote, secret := range map[string]string{outsider: master, "127.0.0.1:5": "", "10.0.0.1:5": "", "10.1.0.2:5": "", "10.2.0.2:5": ""} {
 			r, w := from(remote, "GET", "/v1/kv/db?raw"), httptest.NewRecorder()
 			r.Header.Set(api.TokenHeader, secret)
 			if a.server.ServeHTTP(w, r); w.Body.String() != "private" {
@@ -96,7 +96,7 @@ func TestOtherHostsReadKeysOnlyWithATokenOrFromAListedNetwork(t *testing.T) {
 func TestAnAgentWithoutATokenAdvisesOne(t *testing.T) {
 	f := newFake()
 	s := New(Config{Node: f, Agent: f, Metrics: http.NotFoundHandler(), Logger: discard})
-	if w := readFrom(s, otherHost, "", "/v1/kv/db"); !isRefusedOutsider(w) || !strings.Contains(w.Body.String(), "token-file") {
+	if w := readFrom(s, outsider, "", "/v1/kv/db"); !isRefusedOutsider(w) || !strings.Contains(w.Body.String(), "token-file") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }
@@ -105,7 +105,7 @@ func TestTheLiveStreamShowsNoMessagesToOtherHostsWithoutAToken(t *testing.T) {
 	testsize.Slow(t)
 	a := ruledAgent(t, "a", tokens.Off, nil)
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.RemoteAddr = otherHost
+		r.RemoteAddr = outsider
 		a.server.ServeHTTP(w, r)
 	}))
 	defer elsewhere.Close()

@@ -116,22 +116,18 @@ func (n zoned) Members() []hearsay.Member {
 	return append(n.Node.Members(), hearsay.Member{ID: id(9), Name: "other", Zone: "far"})
 }
 
-func TestAZoneIsHonouredOrRefused(t *testing.T) {
+func TestAZoneIsNoDatacenter(t *testing.T) {
+	const unknown = "No path to datacenter"
 	a := ruledAgent(t, "self", tokens.Off, func(c *Config) { c.Node = zoned{c.Node} })
 	a.check([]step{
-		{master, "PUT", "/v1/kv/k?dc=far", "shared", 200, ""},
-		{master, "GET", "/v1/kv/k?raw&dc=dc1", "", 200, "=shared"},
-		{master, "GET", "/v1/catalog/nodes?datacenter=far", "", 200, "=[]"},
+		{master, "GET", "/v1/catalog/datacenters", "", 200, `=["dc1"]`},
+		{master, "PUT", "/v1/kv/k?dc=dc1", "mine", 200, ""},
+		{master, "DELETE", "/v1/kv/?recurse&dc=far", "", 500, unknown},
+		{master, "GET", "/v1/kv/k?raw", "", 200, "=mine"},
+		{master, "GET", "/v1/catalog/nodes?datacenter=far", "", 500, unknown},
 		{master, "GET", "/v1/coordinate/nodes?dc=dc1", "", 200, "self"},
-		{master, "GET", "/v1/coordinate/nodes?dc=far", "", 200, "=[]"},
-		{master, "GET", "/v1/hearsay/services?dc=far", "", 400, "all its zones"},
-		{master, "PUT", "/v1/catalog/register?dc=far", `{"Node": "nas", "Address": "10.0.0.9"}`, 200, ""},
-		{master, "PUT", "/v1/catalog/deregister?dc=dc1", `{"Node": "nas"}`, 400, `is in "far"`},
-		{master, "PUT", "/v1/catalog/deregister", `{"Node": "nas", "Datacenter": "dc1"}`, 400, `is in "far"`},
-		{master, "PUT", "/v1/catalog/deregister?dc=far", `{"Node": "nas"}`, 200, ""},
-		{master, "PUT", "/v1/event/fire/there?dc=far", "", 200, ""},
-		{master, "PUT", "/v1/event/fire/here?dc=dc1", "", 200, ""},
-		{master, "GET", "/v1/event/list?name=here&index=1", "", 200, "here"},
-		{master, "GET", "/v1/event/list", "", 200, "!there"},
+		{master, "GET", "/v1/hearsay/services?dc=dc1", "", 200, ""},
+		{master, "PUT", "/v1/catalog/register", `{"Node": "nas", "Address": "10.0.0.9", "Datacenter": "far"}`, 500, unknown},
+		{master, "PUT", "/v1/event/fire/there?dc=far", "", 500, unknown},
 	})
 }

@@ -82,10 +82,10 @@ func TestTargetsAreNotChosenFromAnIncompleteList(t *testing.T) {
 	const fire, send, id = "PUT /v1/event/fire/deploy?", "PUT /v1/hearsay/messages/deploy?node=", "0123456789abcdef0123456789abcdef"
 	byCatalog := []string{fire + "service=web", fire + "service=web&tag=v2&node=b"}
 	byMembers := []string{
-		fire + "node=" + url.QueryEscape(`^\w+-\d+$`), fire + "dc=east", send + id,
+		fire + "node=" + url.QueryEscape(`^\w+-\d+$`), send + id,
 		`POST /v1/hearsay/query {"topic":"t","timeout_seconds":1,"filter":{"names":["` + id + `"]}}`,
 	}
-	byReceivers := []string{fire, fire + "node=^web-", fire + "node=^b$", send + "b"}
+	byReceivers := []string{fire, fire + "dc=dc1", fire + "node=^web-", fire + "node=^b$", send + "b"}
 	withFiringAgent(t, "east", func(t *testing.T, s *firingAgent) {
 		for _, c := range []struct {
 			state            error
@@ -127,7 +127,7 @@ func TestAnEventWaitsForAnAgentThatIsAlmostLoaded(t *testing.T) {
 	withFiringAgent(t, "", func(t *testing.T, s *firingAgent) {
 		s.load(door.Unloaded{Cause: door.ErrLoading})
 		if got := s.outcome("PUT /v1/event/fire/deploy?dc=dc1"); got != "sent" { // some clients always name their datacenter
-			t.Errorf("an event for the datacenter of an agent without a zone is %s", got)
+			t.Errorf("an event for the default datacenter is %s", got)
 		}
 		time.AfterFunc(catalogueWait/2, func() { s.node.states <- nil })
 		if got := s.outcome("PUT /v1/event/fire/deploy?service=web"); got != "sent" {
@@ -163,23 +163,6 @@ func TestAnEmptyListIsEnoughOnlyForAnAgentThatMayBeTheFirst(t *testing.T) {
 			if got := s.outcome("PUT /v1/event/fire/deploy?service=web"); got != "refused" {
 				t.Errorf("%T: the event is %s", agent, got)
 			}
-		}
-	})
-}
-
-func TestAnEventForAnotherZoneWaitsAtAnAgentWithoutAZone(t *testing.T) {
-	withFiringAgent(t, "", func(t *testing.T, s *firingAgent) {
-		transport, err := s.network.Listen(netip.MustParseAddrPort("10.0.0.2:7946"))
-		check(t, err)
-		b, err := hearsay.Start(t.Context(), hearsay.Config{
-			Name: "b", Zone: "east", Seeds: []string{"10.0.0.1:7946"}, Ring: seal.DevRing("test"), Logger: discard, Transport: transport,
-		})
-		check(t, err)
-		defer b.Close()
-		time.Sleep(time.Second)
-		s.load(door.Unloaded{Cause: door.ErrNoSeed})
-		if got := s.outcome("PUT /v1/event/fire/deploy?dc=east"); got != "refused" {
-			t.Errorf("the event is %s", got)
 		}
 	})
 }

@@ -282,7 +282,7 @@ func FuzzRecords(f *testing.F) {
 		d := NewDirectory()
 		_, _ = d.Set(key, value)
 		for _, token := range d.Tokens(noon) {
-			if grant, err := d.Resolve(token.Hash, "dc1", noon); err != nil || grant.Accessor != token.Accessor {
+			if grant, err := d.Resolve(token.Hash, Place{Datacenter: "dc1"}, noon); err != nil || grant.Accessor != token.Accessor {
 				t.Errorf("the listed token %s resolves to %q, %v", token.Accessor, grant.Accessor, err)
 			}
 		}

@@ -16,7 +16,7 @@ func grantOf(t *testing.T, grants Grants) Grant {
 	t.Helper()
 	d := NewDirectory()
 	mustSet(t, d, TokenKey+id(1), record(Token{Hash: HashOf("secret"), Grants: grants}))
-	grant, err := d.Resolve(HashOf("secret"), "dc1", noon)
+	grant, err := d.Resolve(HashOf("secret"), Place{Datacenter: "dc1"}, noon)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -65,7 +65,7 @@ func (s *Server) tappedFlags() (flags string) {
 		}
 	}
 	add(self.Zone != "", "--zone="+self.Zone)
-	add(s.cfg.Federation != nil, "--datacenter="+datacenterOf(s.cfg.Node, &self))
+	add(s.datacenter() != "dc1", "--datacenter="+s.datacenter())
 	add(s.cfg.Tokens != nil && s.cfg.Tokens.Enforces(), "--acl=enforce")
 	add(s.cfg.Tokens != nil && !s.cfg.Tokens.Enforces(), "--acl=log")
 	add(s.token.isSet(), "--token-file=token")
