@@ -346,7 +346,7 @@ func TestEndpoints(t *testing.T) {
 		{"GET", "/v1/coordinate/node/b", "", nil, 200, `[{"Node":"b",`},
 		{"GET", "/v1/coordinate/datacenters", "", nil, 200, `[{"Datacenter":"dc1","AreaID":"wan","Coordinates":[{"Node":"a",`},
 		{"GET", "/v1/agent/self", "", nil, 200, `{"Config":{"Datacenter":"dc1","PrimaryDatacenter":"dc1","NodeName":"a","NodeID":"01000000-0000-0000-0000-000000000000",`},
-		{"GET", "/v1/agent/members", "", nil, 200, `"Name":"b","Addr":"127.0.0.1","Port":7946,"Tags":{"build":"1.8.0:hearsay","dc":"us","id":"03000000-0000-0000-0000-000000000000","role":"node","segment":"","vsn":"2"},"Status":1,`},
+		{"GET", "/v1/agent/members", "", nil, 200, `"Name":"b","Addr":"127.0.0.1","Port":7946,"Tags":{"build":"1.8.0:hearsay","dc":"dc1","id":"03000000-0000-0000-0000-000000000000","role":"node","segment":"","vsn":"2"},"Status":1,`},
 		{"GET", v1 + "self", "", nil, 200, `"root":"00000000000000ab"`},
 		{"HEAD", v1 + "events", "", nil, 200, ""},
 		{"HEAD", v1 + "watch", "", nil, 200, ""},

@@ -22,9 +22,14 @@ import (
 // unbuffered.
 type pipes chan net.Conn
 
+// localPipe is a pipe whose client is on this host.
+type localPipe struct{ net.Conn }
+
+func (localPipe) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
+
 func (p pipes) Accept() (net.Conn, error) {
 	if conn, open := <-p; open {
-		return conn, nil
+		return localPipe{conn}, nil
 	}
 	return nil, net.ErrClosed
 }
@@ -44,7 +49,6 @@ func dial(t *testing.T, set func(*Config)) (conn net.Conn, f *fake, stop func())
 		set(&cfg)
 	}
 	s := New(cfg)
-	s.SetToken("t") // a pipe has no host address
 	l := make(pipes)
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(l) }()
@@ -131,7 +135,7 @@ func TestABodyMayBeSlowAndNotStop(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				conn, _, stop := dial(t, func(c *Config) { c.MessageMax = size })
 				defer stop()
-				if _, err := fmt.Fprintf(conn, "PUT %smessages/x HTTP/1.1\r\nHost: localhost\r\n%s: t\r\nContent-Length: %d\r\n\r\n", api.Prefix, api.TokenHeader, size); err != nil {
+				if _, err := fmt.Fprintf(conn, "PUT %smessages/x HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n", api.Prefix, size); err != nil {
 					t.Fatal(err)
 				}
 				for sent := 0; sent < tt.sent; sent += perSecond {
