@@ -18,7 +18,8 @@ import (
 //	4      CRC-32C of the payload, continued from the checksum before it
 //
 // A frame is valid only at its own offset of its own file. It does not depend on other frames, so a
-// reader finds the next one behind any damage.
+// reader finds the next one behind any damage. Unless the file was closed, any number of fillerByte may
+// follow the last frame.
 const (
 	formatChanges = 2
 	frameHead     = 4 + 1 + 4
@@ -92,11 +93,13 @@ func (c *changes) commit(end mark) error {
 
 // parseChanges reads the frames of a file. It returns the records of all batches that were or may
 // have been acknowledged, and the offset of the first damage among them, or 0. tail is the same for the
-// frames behind them, unless the file merely ends inside one. found is whether there is any valid frame.
+// frames behind them, unless the content merely ends inside one. found is whether there is any valid frame.
 func parseChanges(in *bufio.Reader, seed uint32) (records []Record, sealed bool, damage, tail int64, found bool) {
 	var (
 		scratch [8]byte
 		gap     int64 // the first bad frame behind the last markSynced
+		gapEnd  int64 // the end of that frame, or of its head if that is bad
+		used    int64 // the end of the content: only filler has been read since
 		whole   int   // how many records count
 	)
 	_, _ = in.Discard(headerSize) // a shorter file has no frame
@@ -107,6 +110,7 @@ func parseChanges(in *bufio.Reader, seed uint32) (records []Record, sealed bool,
 		}
 		length, sum := binary.BigEndian.Uint32(head), binary.BigEndian.Uint32(head[5:])
 		r, next, ok := Record{Type: head[4]}, at+1, false
+		read := head
 		if length <= MaxPayload && sum == headSum(seed, at, head[:5], &scratch) {
 			end := frameHead + int(length)
 			frame := make([]byte, end+crc32.Size)
@@ -115,13 +119,17 @@ func parseChanges(in *bufio.Reader, seed uint32) (records []Record, sealed bool,
 			}
 			r.Payload, next = frame[frameHead:end:end], at+int64(len(frame))
 			ok = binary.BigEndian.Uint32(frame[end:]) == crc32.Update(sum, castagnoli, r.Payload)
+			read = frame
 		} else {
 			_, _ = in.Discard(1) // it is in the buffer
+		}
+		if n := withoutFiller(read); n > 0 {
+			used = at + int64(n)
 		}
 		switch {
 		case !ok || r.Type == endType && length != 1:
 			if gap == 0 {
-				gap = at
+				gap, gapEnd = at, at+int64(len(read))
 			}
 		case r.Type != endType:
 			records = append(records, r)
@@ -135,5 +143,17 @@ func parseChanges(in *bufio.Reader, seed uint32) (records []Record, sealed bool,
 		}
 		at, found = next, found || ok
 	}
+	if used < gapEnd {
+		gap = 0
+	}
 	return records[:whole], sealed, damage, gap, found
+}
+
+// withoutFiller returns the length of b without the filler at its end.
+func withoutFiller(b []byte) int {
+	n := len(b)
+	for n > 0 && b[n-1] == fillerByte {
+		n--
+	}
+	return n
 }

@@ -95,34 +95,7 @@ func (osFS) Create(name string) (File, error) {
 	return os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 }
 
-func (osFS) Append(name string) (File, error) {
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
-	if err != nil {
-		return nil, err
-	}
-	return appended{f}, nil
-}
-
-// appended is a file that stays open for long. It may be deleted or replaced meanwhile, and would
-// still take writes that no start can find.
-type appended struct{ *os.File }
-
-var errReplaced = errors.New("file was replaced")
-
-func (f appended) Sync() error {
-	if err := f.File.Sync(); err != nil {
-		return err
-	}
-	open, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	named, err := os.Stat(f.Name())
-	if err == nil && !os.SameFile(open, named) {
-		return &fs.PathError{Op: "sync", Path: f.Name(), Err: errReplaced}
-	}
-	return err
-}
+func (osFS) Append(name string) (File, error) { return openAppended(name) }
 
 func (osFS) Open(name string) (io.ReadCloser, error) { return os.Open(name) }
 

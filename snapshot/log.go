@@ -35,8 +35,7 @@ var ErrNoBase = errors.New("changes need a snapshot first")
 // durable although it can be read. The next save is a snapshot then.
 //
 // A database such as bbolt would write several times as many bytes for each commit, has no checksums on its data pages,
-// and cannot run on a simulated disk. Files are not preallocated for fdatasync, because older releases would report the
-// zeros as damage, and it was no faster on a file system without a journal.
+// and cannot run on a simulated disk.
 //
 // Nodes use it for their data directory; applications do not need it.
 type Log struct {

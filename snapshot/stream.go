@@ -9,6 +9,9 @@ import (
 	"slices"
 )
 
+// blockSize is the unit in which most disks and file systems write and lose data.
+const blockSize = 4096
+
 // source reads a file, which seems to end at the first error.
 type source struct {
 	file io.Reader

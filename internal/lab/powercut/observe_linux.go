@@ -25,7 +25,7 @@ type response struct {
 	_  [16]byte
 }
 
-// observeSyncs replaces each fsync of the calling goroutine by a call of onSync, until the test ends.
+// observeSyncs replaces each fsync and fdatasync of the calling goroutine by a call of onSync, until the test ends.
 // onSync gets a path that opens the file even if the file has no name.
 func observeSyncs(t testing.TB, onSync func(path string)) {
 	t.Helper()
@@ -62,6 +62,7 @@ func installFilter() (listener int, err error) {
 	}
 	filter := []unix.SockFilter{
 		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}, // loads the number of the system call
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_FDATASYNC, Jt: 1},
 		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_FSYNC, Jf: 1},
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_USER_NOTIF},
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
