@@ -8,6 +8,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/core/facts"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -15,16 +16,22 @@ import (
 // ErrNoDataDir is the error of [Node.Sync] without [Options.KeepDisk].
 var ErrNoDataDir = view.ErrNoDataDir
 
-// Sync returns at once, since a simulated disk has each fact at once and survives [Lab.Kill] whole.
+// Sync puts the shared facts that the node knows on its disk, which takes no time.
 // While the disk hangs, it lets time pass. Errors: [ErrNoDataDir], and those of [Node.WaitJoined].
 func (n *Node) Sync(ctx context.Context) error {
-	if !n.lab.cluster.opts.KeepDisk {
+	c := n.lab.cluster
+	if !c.opts.KeepDisk {
 		return ErrNoDataDir
 	}
 	if err := cmp.Or(ctx.Err(), n.usable()); err != nil {
 		return err
 	}
-	return n.wait(ctx, func() bool { return !n.closed && !n.lab.cluster.nodes[n.index].hung })
+	host := c.nodes[n.index]
+	err := n.wait(ctx, func() bool { return !n.closed && !host.hung })
+	if err == nil {
+		host.flush()
+	}
+	return err
 }
 
 // HangDisk makes the disk of a node finish no write until [Cluster.ResumeDisk]; see [Options.KeepDisk].
@@ -32,16 +39,26 @@ func (n *Node) Sync(ctx context.Context) error {
 func (c *Cluster) HangDisk(i int) {
 	n := c.nodes[i]
 	if n.machine != nil {
+		n.flush()
 		c.saveDisk(n)
 	}
 	n.hung = true
 }
 
 // ResumeDisk lets the disk of a node work again.
-func (c *Cluster) ResumeDisk(i int) { c.nodes[i].hung = false }
+func (c *Cluster) ResumeDisk(i int) {
+	n := c.nodes[i]
+	n.hung = false
+	if n.journal != nil && n.journal.stuckSince != 0 {
+		n.flush() // the save that has hung ends
+	}
+}
 
 // HangDisk makes the disk of a node finish no write until [Lab.ResumeDisk]; see [Options.KeepDisk].
-// [Node.Sync] waits, and a node that stops meanwhile starts again with the shared facts that it has now.
+// A node that stops meanwhile starts again with the shared facts that it has now.
+//
+// [Node.Sync] waits, and a KV write lets time pass until the disk has hung for 8 s, and then returns [view.ErrUnsaved].
+// In a handler, where no time can pass, the write returns that error at once.
 func (l *Lab) HangDisk(i int) {
 	l.t.Helper()
 	l.check(i)
@@ -68,13 +85,18 @@ func (l *Lab) WipeDisk(i int) {
 	n.heard, n.unclean = nil, false
 }
 
-// saveDisk saves the shared facts of a running node, if it has a disk that works.
+// saveDisk sets the shared facts with which a running node would start again, if it has a disk that works.
 func (c *Cluster) saveDisk(n *node) {
 	if !c.opts.KeepDisk || n.hung {
 		return
 	}
 	n.disk, n.caughtUp = nil, n.machine.Loading().Saved
-	state := n.machine.SharedState()
+	var state facts.State
+	if n.journal != nil {
+		state = n.journal.saved
+	} else {
+		state = n.machine.SharedState()
+	}
 	for record := range state.Records() {
 		n.disk = append(n.disk, slices.Clone(record))
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/sim"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 func TestFactsOutliveTheWholeClusterOnlyOnDisks(t *testing.T) {
@@ -46,17 +47,59 @@ func TestAHungDiskKeepsOnlyWhatItHadBefore(t *testing.T) {
 	}
 	put("before")
 	lab.HangDisk(0)
-	put("during")
+	began := lab.Now()
+	for range 2 {
+		dot, err := lab.Node(0).Facts("").Put(t.Context(), "during", "x")
+		if !errors.Is(err, view.ErrUnsaved) || dot == (sim.Dot{}) || lab.Now()-began != 8*time.Second {
+			t.Errorf("after %v Put returns %v, %v", lab.Now()-began, dot, err)
+		}
+	}
 	if err := lab.Node(0).Sync(t.Context()); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("Sync returns %v", err)
 	}
 	if survives("during") || !survives("before") {
 		t.Error("the disk has changed while it hung")
 	}
-	put("later")
 	lab.After(time.Second, func() { lab.ResumeDisk(0) })
-	must(t, lab.Node(0).Sync(t.Context()))
+	put("later")
 	if !survives("later") {
-		t.Error("a write is lost after Sync")
+		t.Error("a write that has waited for the disk is lost")
+	}
+}
+
+func TestAHandlerWritesWithoutLettingTimePass(t *testing.T) {
+	t.Parallel()
+	lab := sim.New(t, sim.Options{Nodes: 1, KeepDisk: true})
+	putInHandler := func() (err error) {
+		lab.Node(0).After(0, func() { _, err = lab.Node(0).Facts("").Put(t.Context(), "k", "x") })
+		lab.Advance(time.Millisecond)
+		return err
+	}
+	must(t, putInHandler())
+	if _, found := lab.Restart(0).Facts("").Get("k"); !found {
+		t.Error("the write of a handler is lost")
+	}
+	lab.HangDisk(0)
+	if err := putInHandler(); !errors.Is(err, view.ErrUnsaved) {
+		t.Errorf("with a disk that hangs, Put returns %v", err)
+	}
+}
+
+func TestACrashLosesTheLastWritesOfOtherMembers(t *testing.T) {
+	t.Parallel()
+	for _, isReplicated := range []bool{false, true} {
+		lab := sim.New(t, sim.Options{Nodes: 2, KeepDisk: true})
+		lab.Advance(time.Minute)
+		dot, err := lab.Node(0).Facts("").Put(t.Context(), "k", "x")
+		must(t, err)
+		_, err = lab.Node(0).Facts("").Confirm(t.Context())
+		must(t, err)
+		if isReplicated {
+			must(t, lab.Node(0).WaitReplicated(t.Context(), dot, 2))
+		}
+		lab.Kill(0)
+		if _, found := lab.Restart(1).Facts("").Get("k"); found != isReplicated {
+			t.Errorf("WaitReplicated was called: %t; the second disk has the write: %t", isReplicated, found)
+		}
 	}
 }

@@ -131,6 +131,9 @@ func (c *Cluster) apply(n *node, out *core.Output) {
 	if n.app != nil {
 		n.app.settle()
 	}
+	if n.journal != nil {
+		n.saveInBackground()
+	}
 	if out.Save {
 		c.save(n)
 	}

@@ -216,6 +216,9 @@ func (l *Lab) Start(i int, contacts ...int) *Node {
 // Kill stops a node at once, without a goodbye. Its application handles no more events, and its
 // timers are cancelled. By default this is like a power loss. With [Network.Refuse], the host refuses
 // connections, as after a process crash.
+//
+// With [Options.KeepDisk], the node loses what a real node would lose. It keeps each KV write that has waited for its
+// disk, and all that it knew then. It may lose other changes of the last second: writes with NoSync, and those of other members.
 func (l *Lab) Kill(i int) {
 	l.t.Helper()
 	l.check(i)
@@ -228,7 +231,7 @@ func (l *Lab) Kill(i int) {
 }
 
 // Restart kills a node, if it runs, and starts it: a new [Node] with the same
-// identity. The old Node can still be read. With [Options.KeepDisk], the new node keeps its KV data, unless
+// identity. The old Node can still be read. With [Options.KeepDisk], the new node has the KV data that the old one had saved, unless
 // you have called [Lab.WipeDisk]. The contacts are its seeds, as for [Lab.Start].
 func (l *Lab) Restart(i int, contacts ...int) *Node {
 	l.t.Helper()

@@ -38,6 +38,7 @@ func (c *Cluster) save(n *node) {
 		case n.paused, n.hung && waited < saveLimit:
 			c.After(min(waited, saveLimit/16), try)
 		default:
+			n.flush()
 			c.Step(n.index, &core.Saved{Failed: n.hung})
 		}
 	}

@@ -37,7 +37,8 @@ func (f Facts) Counter(key string) Counter { return Counter{f, key} }
 const counterMark = partMark + "c"
 
 // Add adds delta, which may be negative. Errors are those of [Facts.Put], and [ErrCounterRange]
-// if the sum of all that this node has counted would overflow an int64.
+// if the sum of all that this node has counted would overflow an int64. After [ErrUnsaved] the delta has been
+// added, so do not repeat the call.
 func (c Counter) Add(ctx context.Context, delta int64) (Dot, error) {
 	return c.facts.parts(ctx, "count", c.key, func(p *partWriter) {
 		sum := delta
@@ -90,7 +91,7 @@ func add(a, b int64) (sum int64, over int) {
 // Reset sets the counter to 0. If another node calls Add at the same time, the reset may miss that
 // node's part, including what it had added earlier.
 func (c Counter) Reset(ctx context.Context) (Dot, error) {
-	return c.facts.parts(ctx, "reset counter", c.key, func(p *partWriter) { p.erase(p.held(counterMark)) })
+	return c.facts.parts(ctx, "reset counter", c.key, func(p *partWriter) { p.remove(p.held(counterMark)) })
 }
 
 func partialSum(e *facts.Entry) int64 {
@@ -125,6 +126,9 @@ func (f Facts) parts(ctx context.Context, what, key string, change func(*partWri
 	}
 	if err = cmp.Or(err, p.err); err != nil {
 		return Dot{}, fmt.Errorf("%s %q: %w", what, key, err)
+	}
+	if err := p.facts.awaitDisk(ctx); err != nil {
+		return p.last, fmt.Errorf("%s %q: %w", what, key, err)
 	}
 	return p.last, nil
 }
@@ -167,6 +171,14 @@ func (p *partWriter) wrote(dot wire.Dot, err error) {
 	if p.err = err; dot.Seq > 0 {
 		p.last = dotOf(dot)
 	}
+}
+
+// remove is erase for a call that only deletes.
+func (p *partWriter) remove(parts []*facts.Entry) {
+	for _, part := range parts {
+		p.facts.deletes(part)
+	}
+	p.erase(parts)
 }
 
 // erase deletes parts, up to the first write that fails.

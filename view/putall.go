@@ -19,33 +19,35 @@ type FactWrite struct {
 // putBatch is how many keys are written in one turn of the node: some 100 µs.
 const putBatch = 64
 
-// PutAll writes facts one after another, much faster than as many calls of [Facts.Put]. It skips
-// a write if the key already has the same value and flags, and neither of the two has a TTL or a
-// lease. It skips nothing while the node is stale or misses members, since another member may then
-// have another value. A skipped write does not override an earlier change that this node has not
-// received yet. Use Put if that matters.
+// PutAll writes facts one after another, much faster than as many calls of [Facts.Put]. The writes share one sync.
+// PutAll waits for it unless f has [Terms.NoSync], or no write has terms that wait. The other terms of f do not apply.
 //
 // PutAll stops at the first write that fails. taken is how many writes come before that one, and
 // changed how many of these were new to this node. On [ErrFactsBusy] wait a little and continue with
-// writes[taken:]. Errors are those of [Facts.Put].
+// writes[taken:]. Errors are those of [Facts.Put], where [ErrUnsaved] is about the writes that were taken.
 func (f Facts) PutAll(ctx context.Context, writes []FactWrite) (taken, changed int, err error) {
+	taken, changed, err = f.putBatches(ctx, writes)
+	if slices.ContainsFunc(writes[:taken], func(w FactWrite) bool { return w.Terms.syncs() }) {
+		err = errors.Join(err, f.On(Terms{NoSync: f.terms.NoSync}).awaitDisk(ctx))
+	}
+	return taken, changed, err
+}
+
+// putBatches is PutAll without the wait for the disk. It also writes a value that the key already has, which would
+// otherwise keep its old timestamp, and lose to an earlier change that has not arrived yet.
+func (f Facts) putBatches(ctx context.Context, writes []FactWrite) (taken, changed int, err error) {
 	for batch := range slices.Chunk(writes, putBatch) {
 		var refused error
 		err := f.replica.Write(ctx, func(m Machine, step func(core.Input)) {
-			maySkip := !f.rewrites && f.lacksNothing()
 			for i := range batch {
 				w := &batch[i]
 				in, err := f.On(w.Terms).write(w.Key, w.Value)
 				isHeld := err == nil && holds(m.Shared(in.Key), w)
-				if isHeld && maySkip {
-					taken++
-					continue
-				}
 				if err == nil {
 					step(&in)
 					err = in.Err
 				}
-				if isHeld && f.rewrites && errors.Is(err, ErrFactsFull) { // an equal value takes no more room, whoever wrote it first
+				if isHeld && errors.Is(err, ErrFactsFull) { // an equal value takes no more room, whoever wrote it first
 					in.Restores = true
 					step(&in)
 					err = in.Err
@@ -65,17 +67,6 @@ func (f Facts) PutAll(ctx context.Context, writes []FactWrite) (taken, changed i
 		}
 	}
 	return taken, changed, nil
-}
-
-// lacksNothing reports whether the node has evidence that no member has other facts than it. Real and
-// simulated nodes know that; any other replica has no members.
-func (f Facts) lacksNothing() bool {
-	r, ok := f.replica.(interface{ Freshness() Freshness })
-	if !ok {
-		return true
-	}
-	fresh := r.Freshness()
-	return fresh.Age == 0 && len(fresh.Missing) == 0 && len(fresh.Behind) == 0
 }
 
 // holds reports whether a key already has what is to be written, without a TTL or a lease.

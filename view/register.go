@@ -70,5 +70,5 @@ func (s *FactSnapshot) register(key string) (values []Entry) {
 
 // Delete empties the register.
 func (r Register) Delete(ctx context.Context) (Dot, error) {
-	return r.facts.parts(ctx, "delete register", r.key, func(p *partWriter) { p.erase(p.held(registerMark)) })
+	return r.facts.parts(ctx, "delete register", r.key, func(p *partWriter) { p.remove(p.held(registerMark)) })
 }

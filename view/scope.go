@@ -34,7 +34,7 @@ const internalMark = facts.InternalPrefix
 // whatever its prefix. It has no counters, sets or registers. The name must not contain a slash.
 // The agent uses it; applications do not need it.
 func InternalFacts(f Facts, name string) Facts {
-	return Facts{replica: f.replica, scope: scope{prefix: internalMark + name + "/", suffix: partMark}}
+	return Facts{replica: f.replica, disk: f.disk, scope: scope{prefix: internalMark + name + "/", suffix: partMark}}
 }
 
 // WithoutKeys returns f without the keys for which reserved returns true: reads do not find them,

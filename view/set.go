@@ -46,7 +46,7 @@ func supersedes(added, old *facts.Entry) bool {
 // Remove removes an element. It is no error if the element is not in the set.
 func (s Set) Remove(ctx context.Context, element string) (Dot, error) {
 	return s.facts.parts(ctx, "remove from set", s.key, func(p *partWriter) {
-		p.erase(p.added(element))
+		p.remove(p.added(element))
 	})
 }
 
@@ -85,5 +85,5 @@ func (s Set) All() iter.Seq[string] {
 
 // Clear removes all elements that this node knows.
 func (s Set) Clear(ctx context.Context) (Dot, error) {
-	return s.facts.parts(ctx, "clear set", s.key, func(p *partWriter) { p.erase(p.held(setMark)) })
+	return s.facts.parts(ctx, "clear set", s.key, func(p *partWriter) { p.remove(p.held(setMark)) })
 }

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay"
 )
 
 func printer(port int) External {
@@ -42,23 +41,18 @@ func TestARegistrationThatEqualsOldDataIsMadeOnEitherSide(t *testing.T) {
 	}
 }
 
-func TestOnlyACurrentNodeSkipsAnEqualWrite(t *testing.T) {
-	inCluster(t, 3, func(t *testing.T, c *cluster) {
-		facts := c.nodes[2].Facts("")
-		put := func(want int) hearsay.Dot {
-			taken, changed, err := facts.PutAll(t.Context(), []hearsay.FactWrite{{Key: "k", Value: "v"}})
-			if taken != 1 || changed != want || err != nil {
-				t.Errorf("%d taken, %d changed, %v; want %d changed", taken, changed, err, want)
+func TestARepeatedRegistrationWakesNoQuery(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *cluster) {
+		indexes := func(port int) (all [2]uint64) {
+			c.must(c.RegisterNode(t.Context(), printer(port)))
+			c.pass(10 * time.Second)
+			for i, one := range c.all {
+				all[i] = one.Service("ipp").Index
 			}
-			fact, _ := facts.Get("k")
-			return fact.Dot
+			return all
 		}
-		first := put(1)
-		c.pass(10 * time.Second)
-		current := put(0)
-		c.isolateLast()
-		if stale := put(0); current != first || stale == first {
-			t.Errorf("the first write is %v, the value at a current node %v, and at a stale one %v", first, current, stale)
+		if first, same, other := indexes(631), indexes(631), indexes(632); same != first || other[0] == first[0] || other[1] == first[1] {
+			t.Errorf("indexes %v, after the same registration %v, and after another one %v", first, same, other)
 		}
 	})
 }

@@ -65,6 +65,7 @@ func (l *Limiter) usage(client string) (hearsay.Counter, Rule, error) {
 	if err != nil || !found || rule.Seconds <= 0 {
 		return hearsay.Counter{}, Rule{}, err
 	}
-	counts := l.node.Facts("used").On(hearsay.Terms{TTL: time.Duration(rule.Seconds) * time.Second})
+	// A request should not wait for the disk, and a crash can lose only the last second of counts.
+	counts := l.node.Facts("used").On(hearsay.Terms{TTL: time.Duration(rule.Seconds) * time.Second, NoSync: true})
 	return counts.Counter(fmt.Sprintf("%s/%d", client, l.now().Unix()/rule.Seconds)), rule, nil
 }

@@ -101,6 +101,9 @@ func (s *Saver) Flush(ctx context.Context) error {
 	}
 }
 
+// LastSave returns the error of the save that Close has made. Call it only after Flush has returned [ErrClosed].
+func (s *Saver) LastSave() error { return s.last }
+
 // Saves returns how many saves have succeeded, and how many have failed.
 func (s *Saver) Saves() (done, failed uint64) { return s.saves.Load(), s.failures.Load() }
 

@@ -282,7 +282,6 @@ func writeForEver(t *testing.T, dir string) {
 				mustSucceed(t, err)
 			}
 		}
-		mustSucceed(t, n.Sync(t.Context()))
 		fmt.Println(i)
 	}
 }
