@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+
+	"github.com/hearsay-gossip/hearsay/internal/errno"
 )
 
 const (
@@ -49,10 +51,15 @@ func openAppended(name string) (File, error) {
 	return &appended{file: f, info: info, synced: info.Size(), end: info.Size(), size: info.Size()}, nil
 }
 
-// Write implements [File].
+// Write implements [File]. If the disk is full, it goes back to the last Sync and not only to its own beginning,
+// because a network file system may report the failure of an earlier write.
 func (f *appended) Write(b []byte) (int, error) {
 	n, err := f.file.WriteAt(b, f.end)
 	f.end += int64(n)
+	if errno.IsFull(err) {
+		f.end = f.synced
+		return 0, errno.Rewound{Err: err}
+	}
 	return n, err
 }
 

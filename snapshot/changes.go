@@ -2,10 +2,14 @@ package snapshot
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
+	"errors"
 	"hash/crc32"
 	"io"
 	"sync"
+
+	"github.com/hearsay-gossip/hearsay/internal/errno"
 )
 
 // A file of changes has the header of a snapshot with format 2, and then frames:
@@ -48,46 +52,97 @@ func headSum(seed uint32, offset int64, head []byte, scratch *[8]byte) uint32 {
 	return crc32.Update(crc32.Update(seed, castagnoli, scratch[:]), castagnoli, head)
 }
 
-// changes writes a file of changes. The buffered writer keeps the first error, which commit returns.
+// syncStep bounds what is left to one sync. A write only fills the page cache, so the only sync of a large file would
+// take as long as the whole file. That looks like a hang, and the syncs of other files queue behind it.
+const syncStep = 2 << 20
+
+// changes writes a file of changes.
+//
+// It keeps all that is not durable, so that it can write that again if the disk was full. Otherwise the next save would
+// have to be a snapshot, for which a nearly full disk has no room.
 type changes struct {
-	file    File
-	w       *bufio.Writer // nil between batches, unless it has an error
-	seed    uint32
-	size    int64
-	scratch [8]byte
+	file File
+	seed uint32
+	size int64 // of all frames
+
+	// unsynced has the frames since the last sync, of which the file has taken the first written bytes. It is nil
+	// between batches, when only mark is unsynced.
+	unsynced *bytes.Buffer
+	written  int
+	mark     []byte
+	refused  bool  // the disk had no room for the last batch
+	err      error // after which the file must not be written again
+	scratch  [8]byte
 }
 
-// writers has the buffers of batches. The garbage collector frees them when a log is idle.
-var writers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, writeBuffer) }}
+// buffers has the buffers of batches. The garbage collector frees them when a log is idle.
+var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
+// frame adds a frame to the batch. commit returns the error, if there is one.
 func (c *changes) frame(kind uint8, payload []byte) {
-	if c.w == nil {
-		c.w = writers.Get().(*bufio.Writer)
-		c.w.Reset(c.file)
+	if c.unsynced == nil {
+		c.unsynced = buffers.Get().(*bytes.Buffer)
+		c.unsynced.Write(c.mark)
 	}
-	head := append(binary.BigEndian.AppendUint32(c.w.AvailableBuffer(), uint32(len(payload))), kind)
+	if c.err == nil && c.unsynced.Len() >= syncStep {
+		c.err = c.sync()
+	}
+	if c.err != nil {
+		return
+	}
+	b := c.unsynced
+	head := append(binary.BigEndian.AppendUint32(b.AvailableBuffer(), uint32(len(payload))), kind)
 	sum := headSum(c.seed, c.size, head, &c.scratch)
-	_, _ = c.w.Write(binary.BigEndian.AppendUint32(head, sum))
-	_, _ = c.w.Write(payload)
-	_, _ = c.w.Write(binary.BigEndian.AppendUint32(c.w.AvailableBuffer(), crc32.Update(sum, castagnoli, payload)))
+	b.Write(binary.BigEndian.AppendUint32(head, sum))
+	b.Write(payload)
+	b.Write(binary.BigEndian.AppendUint32(b.AvailableBuffer(), crc32.Update(sum, castagnoli, payload)))
 	c.size += int64(frameHead + len(payload) + crc32.Size)
 }
 
-// commit ends a batch, and makes it durable.
+// commit ends a batch, and makes it durable. Unless an error is also in c.err, the next commit makes up for this one.
 func (c *changes) commit(end mark) error {
 	c.frame(endType, []byte{byte(end)})
-	if err := c.w.Flush(); err != nil {
-		return err
+	if c.err != nil {
+		return c.err
 	}
-	if err := c.file.Sync(); err != nil {
+	err := c.sync()
+	c.refused = err != nil
+	if err != nil {
 		return err
 	}
 	c.frame(endType, []byte{byte(markSynced)})
-	if c.w.Flush() == nil { // otherwise this batch is durable, and the next one gets the error
-		c.w.Reset(nil)
-		writers.Put(c.w)
-		c.w = nil
+	_ = c.write() // this batch is durable, and the next one gets the error
+	c.mark = append(c.mark[:0], c.unsynced.Bytes()...)
+	c.unsynced.Reset()
+	buffers.Put(c.unsynced)
+	c.unsynced = nil
+	return nil
+}
+
+// write gives the file the frames that it lacks.
+func (c *changes) write() error {
+	_, err := c.file.Write(c.unsynced.Bytes()[c.written:])
+	switch {
+	case err == nil:
+		c.written = c.unsynced.Len()
+	case errors.As(err, new(errno.Rewound)):
+		c.written = 0
+	default:
+		c.err = err
 	}
+	return err
+}
+
+// sync makes all frames durable.
+func (c *changes) sync() error {
+	if err := c.write(); err != nil {
+		return err
+	}
+	if c.err = c.file.Sync(); c.err != nil {
+		return c.err
+	}
+	c.unsynced.Reset()
+	c.written = 0
 	return nil
 }
 

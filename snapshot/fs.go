@@ -99,7 +99,7 @@ func (osFS) Append(name string) (File, error) { return openAppended(name) }
 
 func (osFS) Open(name string) (io.ReadCloser, error) { return os.Open(name) }
 
-func (osFS) Rename(oldName, newName string) error { return os.Rename(oldName, newName) }
+func (osFS) Rename(oldName, newName string) error { return errno.Rename(oldName, newName) }
 
 func (osFS) Remove(name string) error { return os.Remove(name) }
 
@@ -118,5 +118,12 @@ func (osFS) Lock(name string) (io.Closer, error) {
 	if err := lock(f); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return f, nil // closing the file gives up the lock
+	return locked{f}, nil
 }
+
+// locked is a file with a lock.
+type locked struct{ file *os.File }
+
+// Close gives up the lock. Closing the file would not be enough: a child process shares the lock until it calls exec,
+// and Windows may release it late.
+func (l locked) Close() error { return errors.Join(unlock(l.file), l.file.Close()) }

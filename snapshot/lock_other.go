@@ -6,3 +6,5 @@ import "os"
 
 // lock does nothing; see [OS].
 func lock(*os.File) error { return nil }
+
+func unlock(*os.File) error { return nil }

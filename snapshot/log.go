@@ -32,7 +32,8 @@ var ErrNoBase = errors.New("changes need a snapshot first")
 // lead skips a number.
 //
 // A file of changes is never written again after an error or a restart, since its end may not be
-// durable although it can be read. The next save is a snapshot then.
+// durable although it can be read. The next save is a snapshot then. The exception is a write that finds the
+// disk full: up to 2 MiB of such changes are kept, and are written together with the next ones.
 //
 // A database such as bbolt would write several times as many bytes for each commit, has no checksums on its data pages,
 // and cannot run on a simulated disk.
@@ -52,7 +53,7 @@ type Log struct {
 }
 
 // Based reports whether changes can be appended. It is false for a new directory, after a crash, and
-// after an error, until [Log.Save] succeeds.
+// after most errors, until [Log.Save] succeeds.
 func (l *Log) Based() bool { return l.based }
 
 // Unbase says that the caller's state is not what the directory holds, so that the next save must be
@@ -61,7 +62,7 @@ func (l *Log) Unbase() { l.based = false }
 
 // Large reports whether it is time for [Log.Compact]: the changes are larger than the snapshot.
 func (l *Log) Large() bool {
-	return l.changes != nil && l.changes.size > max(l.size.Load(), compactMin)
+	return l.changes != nil && !l.changes.refused && l.changes.size > max(l.size.Load(), compactMin)
 }
 
 // Compacted reports whether the newest generation is an intact snapshot, so that a [Store] would
@@ -69,7 +70,7 @@ func (l *Log) Large() bool {
 func (l *Log) Compacted() bool { return l.based && l.intact == l.generation }
 
 // Append adds changes, and returns when they are durable. After a crash [OpenLog] returns all of them
-// or none. Without changes it does nothing.
+// or none. Without changes it does nothing, unless a full disk has refused earlier ones.
 //
 // Errors are [ErrNoBase] and those of [Store.Save]. The file system must be an [AppendFS].
 func (l *Log) Append(changes iter.Seq[Record]) error { return l.append(changes, markEnd) }
@@ -146,13 +147,14 @@ func (l *Log) append(records iter.Seq[Record], end mark) (err error) {
 	if !l.based {
 		return ErrNoBase
 	}
+	isKept := false // the next batch makes up for this one
 	defer func() {
-		if err != nil {
+		if err != nil && !isKept {
 			l.based = false
 			l.closeChanges()
 		}
 	}()
-	empty := true
+	empty := l.changes == nil || !l.changes.refused
 	for r := range records {
 		if err := r.check(); err != nil {
 			return err
@@ -170,6 +172,7 @@ func (l *Log) append(records iter.Seq[Record], end mark) (err error) {
 		return err
 	}
 	if err := l.changes.commit(end); err != nil {
+		isKept = l.changes.err == nil && end == markEnd
 		return degraded("append to", name(l.generation), err)
 	}
 	return nil
@@ -226,7 +229,7 @@ func (l *Log) publishHeader(generation uint64) error {
 // publish writes a generation under a temporary name, and renames it durably.
 func (l *Log) publish(generation uint64, content func(io.Writer) error) error {
 	temp := name(generation) + tempSuffix
-	err := l.write(temp, content)
+	err := l.write(temp, func(w io.Writer) error { return content(&paced{file: w.(File)}) })
 	if err == nil {
 		if err = l.fs.Rename(l.path(temp), l.path(name(generation))); err != nil {
 			err = degraded("rename", temp, err)
@@ -240,6 +243,24 @@ func (l *Log) publish(generation uint64, content func(io.Writer) error) error {
 		return degraded("sync", l.dir, err)
 	}
 	return nil
+}
+
+// paced syncs a file while it is written; see syncStep.
+type paced struct {
+	file     File
+	unsynced int
+}
+
+// Write implements [io.Writer].
+func (p *paced) Write(b []byte) (int, error) {
+	if p.unsynced >= syncStep {
+		if err := p.file.Sync(); err != nil {
+			return 0, err
+		}
+		p.unsynced = 0
+	}
+	p.unsynced += len(b)
+	return p.file.Write(b)
 }
 
 // snapshot writes a snapshot, and then removes what is no longer needed.

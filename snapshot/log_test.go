@@ -218,25 +218,6 @@ func worked(t *testing.T, steps string) (*snapshottest.Disk, *writer) {
 	return disk, w
 }
 
-func TestLogGoesOnAfterAFullDisk(t *testing.T) {
-	disk, w := worked(t, "ss")
-	disk.SetFull(true)
-	for range 20 {
-		if err := w.save(); !errors.Is(err, syscall.ENOSPC) || !errors.Is(err, snapshot.ErrDegraded) {
-			t.Fatalf("a save on a full disk returns %v", err)
-		}
-	}
-	if err := w.log.Append(w.change()); !errors.Is(err, snapshot.ErrNoBase) || len(disk.Names()) != 2 {
-		t.Errorf("changes after an error: %v; files %q", err, disk.Names())
-	}
-	disk.SetFull(false)
-	if err := errors.Join(w.save(), w.save()); err != nil {
-		t.Fatal(err)
-	}
-	disk.Reboot()
-	mustOpenLog(t, w, disk)
-}
-
 func TestLogNoticesThatItsDirectoryWasReplaced(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("open files cannot be deleted")

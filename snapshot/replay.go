@@ -160,8 +160,8 @@ func (l *Log) readFile(generation uint64) (*file, error) {
 		f.readSnapshot(in)
 	}
 	f.size = src.size
-	if src.err != nil { // it is the cause of a missing end
-		f.damage = &Damage{name(generation), src.size, src.err}
+	if src.err != nil { // it is the cause of zeros, or of a missing end
+		f.damage = &Damage{name(generation), src.failed, src.err}
 		f.whole = f.whole && !f.changes
 	}
 	return f, nil

@@ -12,27 +12,66 @@ import (
 // blockSize is the unit in which most disks and file systems write and lose data.
 const blockSize = 4096
 
-// source reads a file, which seems to end at the first error.
+// source reads a file without errors. Blocks that cannot be read seem to hold zeros, which the checksums find. If the
+// file cannot seek, it seems to end at the first error.
 type source struct {
-	file io.Reader
-	size int64 // how much was read
-	err  error // nil at the real end
+	file  io.Reader
+	size  int64 // how much was read
+	zeros int64 // how many are due before the next read of the file
+	lost  int64 // how many bytes were skipped since the last read that succeeded
+	ended bool
+
+	err    error // the first
+	failed int64 // its offset
 }
 
 // Read implements [io.Reader].
 func (s *source) Read(b []byte) (int, error) {
-	if s.err != nil {
+	if s.zeros > 0 {
+		n := min(int64(len(b)), s.zeros)
+		clear(b[:n])
+		s.size += n
+		s.zeros -= n
+		return int(n), nil
+	}
+	if s.ended {
 		return 0, io.EOF
 	}
 	n, err := s.file.Read(b)
 	s.size += int64(n)
-	if err != nil && !errors.Is(err, io.EOF) {
-		s.err = err
+	if n > 0 {
+		s.lost = 0
 	}
-	if err != nil {
-		return n, io.EOF
+	switch {
+	case errors.Is(err, io.EOF):
+		s.ended = true
+	case err != nil:
+		if s.err == nil {
+			s.err, s.failed = err, s.size
+		}
+		s.ended = !s.skip()
 	}
 	return n, nil
+}
+
+// skip passes over the block that cannot be read, and reports whether it can. A disk may take many seconds for each
+// such read, so the steps grow with the damage.
+func (s *source) skip() bool {
+	file, canSeek := s.file.(io.Seeker)
+	if !canSeek {
+		return false
+	}
+	end, err := file.Seek(0, io.SeekEnd)
+	next := min(end, (s.size+s.lost/8)/blockSize*blockSize+blockSize)
+	if err != nil || next <= s.size {
+		return false
+	}
+	if _, err := file.Seek(next, io.SeekStart); err != nil {
+		return false
+	}
+	s.zeros = next - s.size
+	s.lost += s.zeros
+	return true
 }
 
 // streamSnapshot is [parseSnapshot] for a [source] with a whole header. It gives each record memory of its own.

@@ -59,7 +59,7 @@ func writeNamed(path string, fill func(draft *os.File) error) error {
 func finish(path string, draft *os.File, err error) error {
 	err = errors.Join(err, draft.Sync(), draft.Close())
 	if err == nil {
-		err = os.Rename(draft.Name(), path)
+		err = errno.Rename(draft.Name(), path)
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(draft.Name()))

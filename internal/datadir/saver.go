@@ -26,6 +26,9 @@ const (
 	// at SaveDelay and doubles; a disk that was full for an hour is in use again
 	// within a minute.
 	retryMax = time.Minute
+	// costlySnapshot is the size from which a snapshot that has failed is not tried again for each caller that waits. A
+	// smaller one costs little more than the sync that the caller has asked for.
+	costlySnapshot = 256 << 10
 )
 
 type records = iter.Seq[snapshot.Record]
@@ -42,6 +45,8 @@ type Saver struct {
 	log        *slog.Logger
 	source     source
 	compaction chan struct{} // closed when the last compaction has ended; nil before the first
+	refusal    error         // of the last save that has failed
+	restsUntil time.Time     // until then a save fails with refusal
 	last       error         // of the save that Close has asked for
 	touched    chan struct{}
 	hurried    chan struct{}
@@ -147,6 +152,9 @@ func (s *Saver) run() {
 		case <-s.touched: // this save has that change
 		default:
 		}
+		if time.Now().Before(s.restsUntil) { // the timer runs
+			return s.refusal
+		}
 		rest, err := s.save()
 		if err = s.note(err); err == nil {
 			timer.Stop()
@@ -154,7 +162,8 @@ func (s *Saver) run() {
 			return nil
 		}
 		pause = min(2*pause, retryMax)
-		timer.Reset(pause)
+		s.refusal, s.restsUntil = err, time.Now().Add(rest)
+		timer.Reset(max(pause, rest))
 		pending = true
 		return err
 	}
@@ -199,21 +208,42 @@ func (s *Saver) others(first chan error) []chan error {
 }
 
 // save makes the present state durable, by appending its changes if it can. It returns how long the
-// disk should rest.
+// disk should rest: after a success from saves for which nobody waits, and after a failure from all.
 func (s *Saver) save() (rest time.Duration, err error) {
 	s.noteLoss()
 	begun, compact := time.Now(), s.store.Large() && !s.compacting()
 	changes, state := s.source(compact || !s.store.Based())
 	switch {
-	case changes == nil:
-		err = s.saveWhole(state)
-		return restShare * time.Since(begun), err
-	case !s.store.Based():
-		return 0, s.saveWhole(state)
+	case changes == nil || !s.store.Based():
+		size := 0
+		err = s.saveWhole(measured(state, &size))
+		rest = restShare * time.Since(begun)
+		switch {
+		case err == nil && changes == nil:
+			return rest, nil
+		case err != nil && size >= costlySnapshot: // on a nearly full disk, each attempt fills what is free
+			return min(max(rest, SaveDelay), retryMax), err
+		}
+		return 0, err
 	case compact:
 		return 0, s.compact(changes, state)
 	}
 	return 0, s.store.Append(changes)
+}
+
+// measured returns a state that adds the bytes of its records to size while it is read; nil for nil.
+func measured(state records, size *int) records {
+	if state == nil {
+		return nil
+	}
+	return func(yield func(snapshot.Record) bool) {
+		for r := range state {
+			*size += len(r.Payload)
+			if !yield(r) {
+				return
+			}
+		}
+	}
 }
 
 // saveLast leaves a snapshot as the newest file, since older releases read nothing else.

@@ -8,7 +8,7 @@ import (
 )
 
 // SyncDir makes the entries of a directory durable. It is no error if the file system cannot be asked for
-// that, as on Windows and on some network and FUSE file systems: they decide by themselves.
+// that, as on some network and FUSE file systems: they decide by themselves. On Windows, [Rename] is durable instead.
 func SyncDir(dir string) error {
 	if runtime.GOOS == "windows" {
 		return nil

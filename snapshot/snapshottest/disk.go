@@ -14,6 +14,7 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/hearsay-gossip/hearsay/internal/errno"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
@@ -297,7 +298,7 @@ func (d *Disk) Create(name string) (snapshot.File, error) {
 	}
 	node := new(inode)
 	d.change(change{dir: filepath.Dir(name), set: name, node: node})
-	return &file{d, node}, nil
+	return &file{disk: d, node: node}, nil
 }
 
 // Append implements [snapshot.AppendFS].
@@ -309,7 +310,7 @@ func (d *Disk) Append(name string) (snapshot.File, error) {
 	if !ok {
 		return nil, missing("append", name)
 	}
-	return &file{d, node}, nil
+	return &file{disk: d, node: node, appends: true, synced: len(node.live)}, nil
 }
 
 // Open implements [snapshot.FS].
@@ -390,8 +391,10 @@ func (u unlock) Close() error { return u() }
 
 // file is a file being written.
 type file struct {
-	disk *Disk
-	node *inode
+	disk    *Disk
+	node    *inode
+	appends bool // it was opened by Append
+	synced  int  // its length at the last Sync
 }
 
 func (f *file) Write(b []byte) (int, error) {
@@ -409,6 +412,10 @@ func (f *file) Write(b []byte) (int, error) {
 	data := slices.Clone(b[:n])
 	f.node.dirty = append(f.node.dirty, span{len(f.node.live), data})
 	f.node.live = append(f.node.live, data...)
+	if f.appends && errno.IsFull(err) {
+		f.node.live = f.node.live[:f.synced]
+		return 0, errno.Rewound{Err: err}
+	}
 	return n, err
 }
 
@@ -422,7 +429,7 @@ func (f *file) Sync() error {
 	for _, s := range f.node.dirty {
 		f.node.durable = overwrite(f.node.durable, s.offset, s.data)
 	}
-	f.node.dirty = nil
+	f.node.dirty, f.synced = nil, len(f.node.live)
 	return nil
 }
 
