@@ -29,8 +29,22 @@ func (o *Oracle) Saved(w *Write, disks int) {
 	}
 }
 
+// Synced says that a plain write has returned at a node with a disk. From then on it is lost only with that disk,
+// whatever happens to the others.
+func (o *Oracle) Synced(w *Write) {
+	w.synced = true
+	o.checked(OnOwnDisk)
+	i := w.by.node
+	if disk := o.nodes[i].disk; disk == nil || o.lacks(&run{Data: disk, node: i}, w) {
+		o.failf(OnOwnDisk, i, "its disk lacks %v, which has returned", w)
+	}
+}
+
 // keptOnDisk reports whether one of some nodes must still have a write on its disk.
 func (o *Oracle) keptOnDisk(w *Write, core []int) bool {
+	if writer := w.by.node; w.synced && o.nodes[writer].lostDisk < w.at && slices.Contains(core, writer) {
+		return true
+	}
 	gone := o.where(func(i int) bool {
 		n := &o.nodes[i]
 		ranSince := n.run != nil || n.stopped >= w.at

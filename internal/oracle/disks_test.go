@@ -29,3 +29,26 @@ func TestAPowerCutExcusesTheLossOfAWriteOnlyWithAllItsDisks(t *testing.T) {
 		}
 	}
 }
+
+func TestAPlainWriteIsLostOnlyWithTheDiskOfItsWriter(t *testing.T) {
+	for lost := range size {
+		s := newStage()
+		w := s.write("a", "1", everybody...)
+		var saved [size]*Data
+		for i := range saved {
+			saved[i] = s.Flushed(i)
+		}
+		s.Synced(w)
+		saved[lost] = nil
+		for i, data := range saved {
+			s.Stopped(i, false)
+			s.Started(i, data)
+			s.nodes[i].run.Data = (*Data)(nil).clone() // as if no reader had seen it
+			clear(s.facts[i])
+		}
+		s.End(everybody)
+		if slices.Contains(s.found, WriteStays) == (lost == w.by.node) {
+			t.Errorf("node %d has written, and node %d has lost its disk: found %v", w.by.node, lost, s.found)
+		}
+	}
+}

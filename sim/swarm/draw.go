@@ -68,6 +68,7 @@ func drawKind(seed Seed, limits Limits, kind func(*drawing, Limits)) *Schedule {
 	if d.percent(30) {
 		d.s.Zones = 2 + d.below(2)
 	}
+	d.apart("plain writes").plainWrites()
 	slices.SortStableFunc(d.s.Workload, func(a, b Write) int { return cmp.Compare(a.At, b.At) })
 	slices.SortStableFunc(d.s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 	return d.s

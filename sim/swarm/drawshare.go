@@ -53,6 +53,21 @@ func (d *drawing) terms(w *Write) {
 	}
 }
 
+// plainWrites makes most writes that wait for no copies wait for their own disk, which is the default. The others
+// stand for those with NoSync. It also replaces half of the waits for one copy, which promise the same.
+func (d *drawing) plainWrites() {
+	for i := range d.s.Workload {
+		w := &d.s.Workload[i]
+		isShared := w.Do == share || w.Do == erase
+		if !d.s.Disks || !isShared || w.Lease || w.Every > 0 || w.Copies > 1 {
+			continue
+		}
+		if d.percent([]int{75, 50}[w.Copies]) {
+			w.Sync, w.Copies = true, 0
+		}
+	}
+}
+
 // oldDisks isolates about half of the nodes whose disk is rolled back, for a while. Their
 // applications keep writing during that time.
 func (d *drawing) oldDisks(keys int) {

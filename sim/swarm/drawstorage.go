@@ -288,9 +288,9 @@ func (f *fleet) rewind() Duration {
 	return alone + 15*second
 }
 
-// powerCuts adds cuts to some schedules of mayhem, each just before a write with copies.
+// powerCuts adds cuts to some schedules of mayhem, each just before a write.
 func (d *drawing) powerCuts(sunny bool) {
-	waiting := slices.DeleteFunc(slices.Clone(d.s.Workload), func(w Write) bool { return w.Copies == 0 })
+	waiting := slices.DeleteFunc(slices.Clone(d.s.Workload), func(w Write) bool { return w.Do != share && w.Do != erase })
 	if sunny || d.s.Seedless || !d.s.Disks || len(waiting) == 0 || d.percent(75) {
 		return
 	}

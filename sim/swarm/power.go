@@ -7,7 +7,7 @@ import (
 
 // The ops that take what is not saved, or was.
 const (
-	// powerCut hits the node, or all if it is 0, right after the next answer to a write with copies, and after delay at the
+	// powerCut hits the node, or all if it is 0, right after the next answer to a write that waits for disks, and after delay at the
 	// latest. They are down for a time. Up to count disks are lost, that of the writer first, and fewer than the write has copies.
 	powerCut    Op = "power-cut"
 	damagedDisk Op = "damaged-disk" // down, then without one of the records on its disk
@@ -29,7 +29,7 @@ func (p *power) arm(f *Fault) {
 	p.after(time.Duration(f.Delay), func() { p.cut(f, 0, 0) })
 }
 
-// answered takes the answer to a write with copies. Nodes must not be stopped during the step that gives it.
+// answered takes the answer to a write that has waited for so many disks. Nodes must not be stopped during the step that gives it.
 func (p *power) answered(slot, copies int) {
 	for _, f := range p.armed {
 		p.after(0, func() { p.cut(f, p.roster.nodes[slot], min(f.Count, copies-1)) })

@@ -18,7 +18,8 @@ type sharing struct {
 	history    *history
 	values     *values
 	durability *durability
-	// answered is called when a write has got its copies, during a step.
+	disks      *disks
+	// answered is called when a write has got its disks, perhaps during a step.
 	answered func(slot, copies int)
 
 	writing  bool          // a write is under way
@@ -80,6 +81,9 @@ func (sh *sharing) write(slot int, act *Write) {
 	if e, exists := sh.c.Machine(slot).SharedSnapshot().Get(w.Key); exists && e.Dot() == dot {
 		sh.values.wrote(sh.history.running[slot], sh.history.wrote(slot, e), w.TTL)
 	}
+	if act.Sync && sh.s.Disks {
+		sh.sync(slot, w)
+	}
 	if act.Copies > 0 {
 		sh.calls[slot] = append(sh.calls[slot], call{write: w, dot: dot, copies: act.Copies})
 		sh.replicate(slot, w, &core.Replicate{Dot: dot, Members: act.Copies})
@@ -90,6 +94,16 @@ func (sh *sharing) write(slot int, act *Write) {
 		sh.c.Step(slot, wait)
 	}
 	sh.stepped(slot)
+}
+
+// sync waits for the node's own disk, as a plain write of the library does.
+func (sh *sharing) sync(slot int, w *oracle.Write) {
+	sh.disks.flush(slot, func(failed bool) {
+		if !failed {
+			sh.oracle.Synced(w)
+			sh.answered(slot, 1)
+		}
+	})
 }
 
 // copiesWait is how long an agent waits for copies.

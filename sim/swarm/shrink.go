@@ -137,6 +137,7 @@ func (h *shrinker) amounts() {
 		h.edit(func(s *Schedule) { s.Workload[i].Ordered = false })
 		h.edit(func(s *Schedule) { s.Workload[i].For = 0 })
 		h.edit(func(s *Schedule) { s.Workload[i].Lease, s.Workload[i].Visible = false, false })
+		h.edit(func(s *Schedule) { s.Workload[i].Sync = false })
 		for h.best.Workload[i].Count > 1 && h.edit(func(s *Schedule) { s.Workload[i].Count /= 2 }) {
 		}
 		for h.best.Workload[i].Len > 1 && h.edit(func(s *Schedule) { s.Workload[i].Len /= 2 }) {
