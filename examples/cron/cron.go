@@ -104,7 +104,9 @@ func (c *Cron) runDue(ctx context.Context) {
 		}
 		if _, err := c.last.Put(ctx, job.Key, due); err != nil { // tells the next owner
 			log.Print(err)
-			continue
+			if !errors.Is(err, hearsay.ErrUnsaved) { // that write is in effect, so nobody else will run the job
+				continue
+			}
 		}
 		c.run(job.Key, due)
 	}

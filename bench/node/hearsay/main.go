@@ -58,7 +58,7 @@ func start(ctx context.Context, c node.Config, deliver func([]byte)) (node.Node,
 // fill writes the KV entries as fast as the node takes them.
 func fill(ctx context.Context, n *hearsay.Node) error {
 	for i := 0; i < entries; {
-		_, err := n.Facts(node.Topic).Put(ctx, strconv.Itoa(i), strings.Repeat("x", entrySize))
+		_, err := n.Facts(node.Topic).On(hearsay.Terms{NoSync: true}).Put(ctx, strconv.Itoa(i), strings.Repeat("x", entrySize))
 		switch {
 		case err == nil:
 			i++
@@ -67,6 +67,9 @@ func fill(ctx context.Context, n *hearsay.Node) error {
 		default:
 			return err
 		}
+	}
+	if err := n.Sync(ctx); !errors.Is(err, hearsay.ErrNoDataDir) {
+		return err
 	}
 	return nil
 }

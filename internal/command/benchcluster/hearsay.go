@@ -132,7 +132,7 @@ func (c *Nodes) writeFacts(ctx context.Context) (err error) {
 	value := strings.Repeat("x", factSize)
 	for i := 0; i < c.setup.Facts && err == nil; i++ {
 		await(ctx, func() bool {
-			_, err = c.nodes[0].Facts(factsPrefix).Put(ctx, strconv.Itoa(i), value)
+			_, err = c.nodes[0].Facts(factsPrefix).On(hearsay.Terms{NoSync: true}).Put(ctx, strconv.Itoa(i), value)
 			return !errors.Is(err, hearsay.ErrFactsBusy)
 		}, time.Millisecond)
 	}
