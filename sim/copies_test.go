@@ -59,7 +59,7 @@ func labWithCopies(t *testing.T, nodes int, disks bool) (*sim.Lab, *saveRequests
 // replicate writes at node 0 and waits for copies. It returns on how many disks the write is then.
 func replicate(t *testing.T, lab *sim.Lab, members int) (disks int, err error) {
 	n := lab.Node(0)
-	dot, err := n.Facts("").Put(t.Context(), "key", fmt.Sprint(lab.Now()))
+	dot, err := n.Facts("").On(sim.Terms{NoSync: true}).Put(t.Context(), "key", fmt.Sprint(lab.Now()))
 	must(t, err)
 	err = n.WaitReplicated(t.Context(), dot, members)
 	return n.Saved(dot), err
