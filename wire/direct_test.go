@@ -25,8 +25,8 @@ func TestDirectLimits(t *testing.T) {
 		{"a filter for some", "direct", []string{"content flags", "08", "payload", "00 00 02 65 75 67 6f"}, ""},
 		{"an ordered call", "direct, request", []string{"content flags", "11"}, "content flags"},
 		{"call kind 0", "direct, request", []string{"call kind", "00"}, "call kind"},
-		{"the last call kind", "direct, request", []string{"call kind", "06"}, ""},
-		{"a later call kind", "direct, request", []string{"call kind", "07"}, "call kind"},
+		{"the last call kind", "direct, request", []string{"call kind", "07"}, ""},
+		{"a later call kind", "direct, request", []string{"call kind", "08"}, "call kind"},
 		{"call number 0", "direct, request", []string{"call number", "00"}, "call number"},
 		{"a call number too high", "direct, request", []string{"call number", "81 80 80 80 80 80 80 08"}, "call number"},
 		{"last chunk too short", "direct, chunk", []string{size, "84 80 02"}, "direct chunk"},
@@ -52,7 +52,7 @@ func anyDirect(t *rapid.T) decoder {
 			Topic:   rapid.SliceOfN(rapid.Byte(), 1, wire.TopicMax).Draw(t, "topic"),
 			Payload: rapid.SliceOfN(rapid.Byte(), 0, 100).Draw(t, "payload"),
 		}
-		if c.Call.Kind = wire.CallKind(rapid.IntRange(0, int(wire.CallRestarted)).Draw(t, "call")); c.Call.Kind != 0 {
+		if c.Call.Kind = wire.CallKind(rapid.IntRange(0, int(wire.CallCanceled)).Draw(t, "call")); c.Call.Kind != 0 {
 			c.Call.Epoch, c.Call.Number = m.Epoch, m.Seq
 		}
 		m.Body = contentOf(c, nil)

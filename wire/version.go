@@ -8,7 +8,9 @@ type Protocol uint8
 
 const (
 	// ProtocolVersion is the version that this code speaks.
-	ProtocolVersion Protocol = 8
+	ProtocolVersion Protocol = 9
+	// ProtocolCancel is the first version that knows [CallCanceled].
+	ProtocolCancel Protocol = 9
 	// ProtocolOldest is the oldest version that a live member may speak.
 	ProtocolOldest Protocol = 8
 	// ReleaseOldest is the first release that speaks [ProtocolOldest].
