@@ -14,15 +14,15 @@ import (
 // (ring.Of) and discover (discover.Of) take one.
 //
 // In the simulator handlers run one after another while the test lets time pass, so such an
-// application reacts in handlers and starts no goroutine that calls the node. AnyNode gains no
-// methods, because programs may implement it. For a later method of both kinds of node, such as [Node.RequestFunc],
-// declare an interface that embeds AnyNode and adds the method.
+// application reacts in handlers and starts no goroutine that calls the node.
+//
+// A later release may add methods. To implement AnyNode, as for a fake in a test, embed it.
 type AnyNode interface {
 	Self() Member
 	Members() []Member
-	// LiveMembers includes the dead members that are held. To choose where to send a request, skip the members
-	// that have Held set, as [Node.AvailableMembers] does.
+	// LiveMembers includes the dead members that are held. To choose where to send a request, use AvailableMembers.
 	LiveMembers() []Member
+	AvailableMembers() []Member
 	Lookup(name string) (Member, bool)
 	LookupID(id member.NodeID) (Member, bool)
 	HandleEvents(ctx context.Context, f func(context.Context, Event))
@@ -37,6 +37,7 @@ type AnyNode interface {
 	Facts(prefix string) Facts
 	WaitReplicated(ctx context.Context, dot Dot, members int) error
 	Sync(ctx context.Context) error
+	Freshness() Freshness
 
 	Handle(ctx context.Context, topic string, f func(context.Context, Message))
 	HandleQueries(ctx context.Context, topic string, f func(context.Context, Question) ([]byte, error))
@@ -44,6 +45,7 @@ type AnyNode interface {
 	// These do not wait for other members, so handlers can call them.
 	Publish(ctx context.Context, m Message) error
 	Tell(ctx context.Context, to member.NodeID, topic string, payload []byte, done func(error))
+	RequestFunc(ctx context.Context, to member.NodeID, topic string, payload []byte, done func(answer []byte, err error))
 	Ask(ctx context.Context, q Query, each func(Answer), done func()) error
 
 	Now() time.Time
@@ -107,10 +109,11 @@ const shutdownWait = 5500 * time.Millisecond
 // Shutdown stops the node gracefully: it leaves the cluster, saves the node's state and closes its sockets. It works
 // even if ctx has ended, so you can defer it. Unless the disk is slow, it takes at most six seconds.
 //
-// Shutdown does not wait for running handlers, and discards the messages that they have not read.
+// The node refuses new requests, and waits up to 3.5 s for the handlers and the replies of the others. A handler that stops
+// its own node should therefore call Shutdown in a new goroutine. Shutdown does not wait for the handlers of messages and queries.
 //
 // Errors are those of [Node.Leave] and [Node.Close], and a second call returns [ErrClosed]. [ErrUndelivered] means
-// that the last writes or broadcasts may be lost. To give them more time, first call [Node.Leave] with a later deadline.
+// that the last writes, broadcasts or replies may be lost. To give them more time, first call [Node.Leave] with a later deadline.
 func (n *Node) Shutdown(ctx context.Context) error {
 	driverOf(n).StopBy(time.Now().Add(shutdownWait))
 	_, err := n.Leave(context.WithoutCancel(ctx))

@@ -181,10 +181,17 @@ func (n *Node) Ask(ctx context.Context, q Query, each func(Answer), done func())
 }
 
 // Shutdown leaves the cluster, and closes the node a second later, as time passes. Like [Node.Leave], it does
-// not wait for unsent data. Unlike Leave, it delays the goodbye for a new zone or weight, as a real node does if it follows
-// a ring with a grace period.
+// not wait for unsent data. Unlike Leave, it first finishes the requests that it has taken, and delays the goodbye for a
+// new zone or weight, as a real node does if it follows a ring with a grace period.
 func (n *Node) Shutdown(context.Context) error {
-	if delay := n.observer.GoodbyeDelay(n.wall()); delay > 0 && n.usable() == nil {
+	if n.usable() != nil || n.leaving != nil {
+		return n.leaveAndClose()
+	}
+	return n.finishRequests(n.spreadAndLeave)
+}
+
+func (n *Node) spreadAndLeave() error {
+	if delay := n.observer.GoodbyeDelay(n.wall()); delay > 0 {
 		n.After(delay, func() { _ = n.leaveAndClose() })
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/internal/request"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -49,6 +50,7 @@ func TestARequestReachesOnlyItsMember(t *testing.T) {
 func TestASimulatedRequestFailsAsARealOneDoes(t *testing.T) {
 	lab, ctx := New(t, Options{Nodes: 4, Seed: 1}), t.Context()
 	from, to := lab.Node(0), lab.Node(1)
+	lab.Advance(10 * time.Second) // a node that is starting lets requests wait for a handler
 	check := func(to *Node, topic, payload string, want error, takes time.Duration) string {
 		t.Helper()
 		begun := lab.Now()
@@ -168,7 +170,7 @@ func TestOnlyItsOwnMemberEndsARequest(t *testing.T) {
 		lab.Node(0).RequestFunc(ctx, lab.Node(i).ID(), "job", nil, func(_ []byte, err error) { results[i] = fmt.Sprint(errors.Unwrap(err)) })
 	}
 	lab.Advance(100 * time.Millisecond)
-	_ = lab.Node(1).Shutdown(ctx)
+	_ = lab.Node(1).Leave()
 	lab.Restart(2)
 	lab.Advance(time.Second)
 	if err := lab.Node(3).Answer(ctx, lab.Node(3).Questions()[0], nil); err != nil {
@@ -199,7 +201,6 @@ func TestNothingIsRepeatedAfterTheDeadlineOfARequest(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	to.flushRequests() // a real node does that in each batch
 	if left := to.requests().Len() + to.requests().Queue.Len() + from.requests().Queue.Len(); left > 0 {
 		t.Errorf("%d entries remain", left)
 	}
@@ -308,4 +309,58 @@ func TestAHandlerGetsNoQuestionOfAnotherTopicOrAfterItsEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	lab.Advance(time.Second)
+}
+
+func TestASimulatedRequestTakesATimeout(t *testing.T) {
+	lab := New(t, Options{Nodes: 2, Seed: 1})
+	from, to := lab.Node(0), lab.Node(1)
+	to.Questions()
+	for _, timeout := range []time.Duration{0, 200 * time.Millisecond, 20 * time.Minute} {
+		begun := to.Now()
+		_, err := from.Request(request.WithTimeout(t.Context(), timeout), to.ID(), "job", nil)
+		if took := to.Now().Sub(begun); !errors.Is(err, context.DeadlineExceeded) || took != timeout {
+			t.Errorf("a timeout of %v: %v after %v", timeout, err, took)
+		}
+		for _, q := range to.Questions() {
+			if off := q.Deadline.Sub(begun) - timeout; off < 0 || off > 10*time.Millisecond {
+				t.Errorf("a timeout of %v: the deadline at the member is off by %v", timeout, off)
+			}
+		}
+	}
+}
+
+func TestARequestWaitsForTheHandlerOfAStartingNode(t *testing.T) {
+	lab, ctx := New(t, Options{Nodes: 2, Seed: 1}), t.Context()
+	lab.Advance(time.Minute)
+	from, to := lab.Node(0), lab.Restart(1)
+	lab.AdvanceUntil(time.Second, "the join", lab.Converged)
+	to.After(2*time.Second, func() { to.HandleQueries(ctx, "echo", echoHandler) })
+	if answer, err := from.Request(ctx, to.ID(), "echo", []byte("hello")); string(answer) != "hello" {
+		t.Errorf("%q, %v", answer, err)
+	}
+	if _, err := from.Request(ctx, to.ID(), "other", nil); !errors.Is(err, view.ErrNoHandler) {
+		t.Errorf("a topic that gets no handler: %v", err)
+	}
+}
+
+func TestASimulatedShutdownFinishesItsRequests(t *testing.T) {
+	lab, ctx := New(t, Options{Nodes: 2, Seed: 1}), t.Context()
+	from, to := lab.Node(0), lab.Node(1)
+	to.Questions()
+	got := 0
+	from.RequestFunc(ctx, to.ID(), "job", nil, func(answer []byte, _ error) { got = len(answer) })
+	lab.Advance(time.Second)
+	if err := to.Shutdown(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := from.Request(ctx, to.ID(), "job", nil); !errors.Is(err, view.ErrHandlerBusy) {
+		t.Errorf("a new request: %v", err)
+	}
+	lab.Advance(2 * time.Second)
+	if err := to.Answer(ctx, to.Questions()[0], make([]byte, 500_000)); err != nil {
+		t.Error(err)
+	}
+	if lab.Advance(3 * time.Second); got != 500_000 || !to.closed {
+		t.Errorf("the caller got %d bytes; the member is closed: %t", got, to.closed)
+	}
 }

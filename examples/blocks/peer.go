@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // Topics. Requests and messages have separate ones.
@@ -14,12 +13,6 @@ const (
 	blockTopic = "block" // a message is a block; a request is for the block of a hash
 	tipTopic   = "tip"   // a request is for the hash of the last block
 )
-
-// Node is a real or a simulated node.
-type Node interface {
-	hearsay.AnyNode
-	RequestFunc(ctx context.Context, to member.NodeID, topic string, payload []byte, done func([]byte, error))
-}
 
 // others returns the names of the other members that can take a request.
 func others(node hearsay.AnyNode) (names []string) {
@@ -32,7 +25,7 @@ func others(node hearsay.AnyNode) (names []string) {
 }
 
 // askOne sends a request to one member, and calls done with the answer, or with nil if the request has failed.
-func askOne(ctx context.Context, node Node, name, topic string, question []byte, done func(answer []byte)) {
+func askOne(ctx context.Context, node hearsay.AnyNode, name, topic string, question []byte, done func(answer []byte)) {
 	m, _ := node.Lookup(name)
 	node.RequestFunc(ctx, m.ID, topic, question, func(answer []byte, _ error) { done(answer) })
 }
@@ -41,7 +34,7 @@ func askOne(ctx context.Context, node Node, name, topic string, question []byte,
 // is missing is asked for.
 type Peer struct {
 	ctx   context.Context
-	node  Node
+	node  hearsay.AnyNode
 	chain *Chain
 	draw  func(n int) int // a random number below n
 	news  func(Block)     // called with each block that becomes part of the chain
@@ -52,7 +45,7 @@ type Peer struct {
 }
 
 // NewPeer joins a node in keeping the chain until ctx ends.
-func NewPeer(ctx context.Context, node Node, draw func(n int) int, news func(Block)) *Peer {
+func NewPeer(ctx context.Context, node hearsay.AnyNode, draw func(n int) int, news func(Block)) *Peer {
 	p := &Peer{ctx: ctx, node: node, chain: NewChain(), draw: draw, news: news, asking: make(map[Hash]bool)}
 	node.Handle(ctx, blockTopic, func(_ context.Context, m hearsay.Message) { p.receive(&m) })
 	node.HandleQueries(ctx, blockTopic, func(_ context.Context, q hearsay.Question) ([]byte, error) {

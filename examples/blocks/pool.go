@@ -34,7 +34,7 @@ const (
 // time, since the salt changes.
 type Pool struct {
 	ctx  context.Context
-	node Node
+	node hearsay.AnyNode
 	draw func(n int) int
 
 	mu    sync.Mutex
@@ -43,7 +43,7 @@ type Pool struct {
 }
 
 // NewPool joins a node in keeping the pool until ctx ends.
-func NewPool(ctx context.Context, node Node, draw func(n int) int) *Pool {
+func NewPool(ctx context.Context, node hearsay.AnyNode, draw func(n int) int) *Pool {
 	p := &Pool{ctx: ctx, node: node, draw: draw, known: make(map[Hash]bool)}
 	node.Handle(ctx, poolTopic, func(_ context.Context, m hearsay.Message) { p.add(m.Payload) })
 	node.HandleQueries(ctx, poolTopic, func(_ context.Context, q hearsay.Question) ([]byte, error) {

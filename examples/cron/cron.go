@@ -13,15 +13,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/typed"
 )
 
-// Node is a real or a simulated node.
-type Node interface {
-	hearsay.AnyNode
-	RequestFunc(ctx context.Context, to member.NodeID, topic string, payload []byte, done func([]byte, error))
-}
-
 // Cron runs the jobs that its node owns.
 type Cron struct {
-	node    Node
+	node    hearsay.AnyNode
 	keeper  *ring.Keeper
 	periods typed.Facts[time.Duration] // of the jobs, by name
 	last    typed.Facts[time.Time]     // the start of the last period in which a job ran
@@ -36,7 +30,7 @@ const (
 )
 
 // NewCron starts the scheduler on a node that is ready. It calls run for each job that is due on this node.
-func NewCron(ctx context.Context, node Node, run func(job string, due time.Time)) (*Cron, error) {
+func NewCron(ctx context.Context, node hearsay.AnyNode, run func(job string, due time.Time)) (*Cron, error) {
 	keeper, err := ring.Of(ctx, node, ring.Options{Grace: grace})
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/core/catchup"
 	"github.com/hearsay-gossip/hearsay/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/outgoing"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -25,9 +26,10 @@ var (
 
 const listedEpoch = 5
 
-// rig is a table with one handler for each topic. Its messages stay on their way until the test ends them.
+// rig is a table with one reader for each topic. Its messages stay on their way until the test ends them.
 type rig struct {
-	Table
+	*Table
+	now       core.Time
 	sent      []wire.Call // the sequence number of a message is its index plus 1
 	withdrawn []uint64
 	requests  uint64
@@ -56,8 +58,13 @@ func machineIn(t *testing.T, epoch member.Epoch) *core.Machine {
 
 func newRig(t *testing.T) *rig {
 	r := new(rig)
-	r.Machine, r.Queue = machineIn(t, listedEpoch), &outgoing.Queue{Step: r.step}
-	r.Offer = func(*core.Event) (taken, full int) { return 1, 0 }
+	r.Table = NewTable(Config{
+		Self: listed, Machine: machineIn(t, listedEpoch), Queue: &outgoing.Queue{Step: r.step}, BytesMax: 1 << 20,
+		Now:      func() core.Time { return r.now },
+		Question: func(e *core.Event) view.Question { return view.Question{Topic: e.Key, Payload: e.Value} },
+		Offer:    func(view.Question) (taken, full int) { return 1, 0 },
+		OnShed:   func() {},
+	})
 	return r
 }
 
@@ -72,8 +79,8 @@ func (r *rig) step(in core.Input) {
 }
 
 func (r *rig) note(e core.Event) {
-	r.Note(0, &e)
-	r.Flush(0)
+	r.Note(&e)
+	r.Flush()
 }
 
 func (r *rig) receive(from member.NodeID, epoch member.Epoch) ID {
@@ -140,8 +147,8 @@ func TestARequestOutlastsARefutationOfItsMember(t *testing.T) {
 
 func TestOnlyRepliesToAnEarlierProcessAreGivenUp(t *testing.T) {
 	r := newRig(t)
-	r.Return(0, r.receive(listed, listedEpoch), nil, nil)
-	r.Return(0, r.receive(unlisted, listedEpoch-1), nil, nil)
+	_ = r.Answer(r.receive(listed, listedEpoch), nil)
+	_ = r.Answer(r.receive(unlisted, listedEpoch-1), nil)
 	late := r.receive(listed, listedEpoch)
 	r.note(core.Event{Kind: effect.MemberRefuted, ID: listed})
 	if len(r.withdrawn) > 0 {
@@ -153,7 +160,7 @@ func TestOnlyRepliesToAnEarlierProcessAreGivenUp(t *testing.T) {
 	if !slices.Equal(r.withdrawn, []uint64{1}) {
 		t.Errorf("the messages %v were withdrawn after a restart", r.withdrawn)
 	}
-	r.Return(0, late, nil, nil)
+	_ = r.Answer(late, nil)
 	r.requireReplies(t, wire.CallAnswered, wire.CallAnswered)
 }
 
@@ -168,11 +175,11 @@ func TestOnlyARefusedAnswerIsFollowedByAnotherReply(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)
-			r.Return(0, r.receive(listed, listedEpoch), nil, nil)
+			_ = r.Answer(r.receive(listed, listedEpoch), nil)
 			for range 3 {
 				c.end.Seq++
 				r.Queue.Ended(&c.end)
-				r.Flush(0)
+				r.Flush()
 			}
 			r.requireReplies(t, c.want...)
 		})
@@ -190,7 +197,77 @@ func TestAMemberIsBusyWithTooManyOpenRequests(t *testing.T) {
 func TestAMemberIsBusyWithTooManyUndeliveredReplies(t *testing.T) {
 	r, answer := newRig(t), make([]byte, backlogMax/128)
 	for range 128 + 1 {
-		r.Return(0, r.receive(listed, listedEpoch), answer, nil)
+		_ = r.Answer(r.receive(listed, listedEpoch), answer)
 	}
 	r.requireReplies(t, append(slices.Repeat([]wire.CallKind{wire.CallAnswered}, 128), wire.CallBusy)...)
+}
+
+func TestACancellationThatOvertakesItsRequestKeepsItFromRunning(t *testing.T) {
+	r, offered := newRig(t), 0
+	r.Offer = func(view.Question) (taken, full int) { offered++; return 1, 0 }
+	r.note(core.Event{Kind: effect.ReplyReceived, ID: listed, Epoch: listedEpoch, Seq: wire.DirectSeq + 1, Count: int(wire.CallCanceled)})
+	r.receive(listed, listedEpoch)
+	r.now = r.Deadline()
+	if r.Flush(); offered > 0 || r.Len() > 0 {
+		t.Errorf("the request was offered %d times, and %d entries remain", offered, r.Len())
+	}
+}
+
+func TestACancellationStopsTheReply(t *testing.T) {
+	r := newRig(t)
+	id := r.receive(listed, listedEpoch)
+	_ = r.Answer(id, nil)
+	r.note(core.Event{Kind: effect.ReplyReceived, ID: id.Asker, Epoch: id.Epoch, Seq: id.Seq, Count: int(wire.CallCanceled)})
+	if !slices.Equal(r.withdrawn, []uint64{1}) || r.Len() > 0 {
+		t.Errorf("the messages %v were withdrawn, and %d entries remain", r.withdrawn, r.Len())
+	}
+}
+
+func TestOnlyAMemberThatKnowsCancellationsGetsThem(t *testing.T) {
+	for protocol, want := range map[wire.Protocol][]wire.CallKind{
+		wire.ProtocolCancel - 1: {wire.CallRequest},
+		wire.ProtocolCancel:     {wire.CallRequest, wire.CallCanceled},
+	} {
+		r, peer := newRig(t), core.Peer{ID: member.NodeID{3}, Addr: netip.MustParseAddrPort("10.0.0.3:1"), Lane: core.Stream}
+		record := wire.Record{
+			ID: peer.ID, Protocol: protocol, Name: "peer", Addrs: []netip.AddrPort{peer.Addr}, Claim: member.Claim{Epoch: 1, State: member.Alive},
+		}
+		r.Machine.Step(0, &core.Receive{From: peer, Payload: wire.Append(nil, &record)})
+		call := NewCall(peer.ID, "job", nil, time.Minute, nil)
+		r.Start(call)
+		r.Cancel(call)
+		r.requireReplies(t, want...)
+
+		r.now = r.now.Add(2 * time.Minute) // nobody has acknowledged the cancellation
+		if r.Flush(); r.Len()+r.Queue.Len() > 0 {
+			t.Errorf("%d entries and %d messages remain", r.Len(), r.Queue.Len())
+		}
+	}
+}
+
+func TestARequestWaitsForAHandlerForAsLongAsTheNodeSyncs(t *testing.T) {
+	r := newRig(t)
+	r.Offer = func(view.Question) (taken, full int) { return 0, 0 }
+	r.Machine.Step(0, &core.Seeds{Lookup: catchup.Unresolved})
+	r.Machine.Step(0, &core.CatchUp{Saved: catchup.Presumed(false)})
+	r.Begin()
+	r.receive(listed, listedEpoch)
+	for len(r.sent) == 0 {
+		r.now = r.Deadline()
+		r.Flush()
+	}
+	r.requireReplies(t, wire.CallUnhandled)
+	if waited := r.now.Sub(0); waited != time.Minute-refusalLead {
+		t.Errorf("the request was refused after %v", waited)
+	}
+}
+
+func TestTooManyRequestsDoNotWaitForAStartingNode(t *testing.T) {
+	r := newRig(t)
+	r.Offer = func(view.Question) (taken, full int) { return 0, 0 }
+	r.Begin()
+	for range WaitingMax + 1 {
+		r.receive(listed, listedEpoch)
+	}
+	r.requireReplies(t, wire.CallBusy)
 }

@@ -80,6 +80,7 @@ func TestARequestEndsWithWhatItsHandlersDid(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				nodes := newVirtual(t).cluster(2)
+				time.Sleep(startup)
 				nodes[1].HandleQueries(t.Context(), "other", echoing)
 				nodes[1].Handle(t.Context(), "", func(_ context.Context, m Message) { t.Errorf("the member's subscriber got %+v", m) })
 				nodes[0].Handle(t.Context(), "", func(_ context.Context, m Message) { t.Errorf("the caller's subscriber got %+v", m) })
@@ -221,20 +222,18 @@ func TestAHandlerDoesNotRunForACallerThatHasGivenUp(t *testing.T) {
 			nodes[0].RequestFunc(t.Context(), nodes[1].Self().ID, "job", nil, nil)
 		}
 		time.Sleep(time.Minute)
-		if runs.Load() != 3 {
+		if runs.Load() != 2 { // a third run would end too late
 			t.Errorf("the handler ran %d times in five seconds", runs.Load())
 		}
 	})
 }
 
-// The member counts the time that the call had left from when it reads the request, as the comment of Node.Request says.
-func TestAMemberThatWasFrozenRunsAHandlerAfterTheCallersDeadline(t *testing.T) {
+func TestAMemberThatWasFrozenRunsNoHandlerAfterTheCallersDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout, frozenFor = 200 * time.Millisecond, time.Second
 		nodes := newVirtual(t).cluster(2)
-		ran := make(chan time.Time, 1)
 		nodes[1].HandleQueries(t.Context(), "job", func(context.Context, Question) ([]byte, error) {
-			ran <- time.Now()
+			t.Error("the handler has run")
 			return nil, nil
 		})
 		to := nodes[1].Self().ID
@@ -249,15 +248,7 @@ func TestAMemberThatWasFrozenRunsAHandlerAfterTheCallersDeadline(t *testing.T) {
 		if _, err := nodes[0].Request(ctx, to, "job", nil); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("the call ended with %v", err)
 		}
-		deadline := time.Now()
-		select {
-		case at := <-ran:
-			if late := at.Sub(deadline); late != frozenFor-timeout {
-				t.Errorf("the handler ran %v after the deadline, want %v", late, frozenFor-timeout)
-			}
-		case <-time.After(time.Minute):
-			t.Error("the handler did not run")
-		}
+		time.Sleep(time.Minute)
 	})
 }
 
