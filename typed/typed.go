@@ -1,11 +1,12 @@
-// Package typed stores Go values in the KV store and in metadata. It encodes them as JSON, unless you provide a
-// [Codec]. It works on both real and simulated nodes.
+// Package typed stores Go values in the KV store and in metadata, and passes them in calls between members. It encodes
+// them as JSON, unless you provide a [Codec].
 //
 //	rules := typed.NewFacts[Rule](node.Facts("rules"))
 //	_, err := rules.Put(ctx, "search", Rule{PerMinute: 100})
 //	rule, found, err := rules.Get("search")
 //
-// [NewFacts] wraps the KV store below a prefix, and [NewMeta] wraps one key of every member's metadata.
+// [NewFacts] wraps the KV store below a prefix, and [NewMeta] wraps one key of every member's metadata. Both work on
+// real and simulated nodes. A [Method] is a call that one real node makes of another.
 //
 // # Values that cannot be decoded
 //
@@ -30,7 +31,7 @@ import (
 // ErrDecode is wrapped by the error for a value that is not one of the type.
 var ErrDecode = errors.New("value does not decode")
 
-// Codec converts values to bytes and back. All members must use the same one for a key.
+// Codec converts values to bytes and back. All members must use the same one for a key or a method.
 type Codec[T any] interface {
 	Encode(T) ([]byte, error)
 	Decode([]byte) (T, error)

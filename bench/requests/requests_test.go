@@ -1,4 +1,4 @@
-// Package requests compares Node.Request with net/http over TLS. The server of each system has its own process.
+// Package requests compares Node.Request and typed.Method with net/http over TLS. The server of each system has its own process.
 //
 //	go test ./requests -bench . -count 5
 package requests
@@ -23,11 +23,21 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/typed"
 )
 
 // serverVariable makes the test binary a server of the named system.
 const serverVariable = "REQUESTS_SERVER"
+
+// echoMethod sends the same bytes as the other systems.
+var echoMethod = typed.Method[[]byte, []byte]{Topic: "call", InCodec: raw{}, OutCodec: raw{}}
+
+type raw struct{}
+
+func (raw) Encode(b []byte) ([]byte, error) { return b, nil }
+func (raw) Decode(b []byte) ([]byte, error) { return b, nil }
 
 func TestMain(m *testing.M) {
 	switch os.Getenv(serverVariable) {
@@ -36,6 +46,7 @@ func TestMain(m *testing.M) {
 	case "hearsay":
 		node := must(hearsay.Start(context.Background(), config("server")))
 		node.HandleQueries(context.Background(), "echo", func(_ context.Context, q hearsay.Question) ([]byte, error) { return q.Payload, nil })
+		echoMethod.Handle(context.Background(), node, func(_ context.Context, in []byte) ([]byte, error) { return in, nil })
 		fmt.Println(node.Self().Addr)
 	default:
 		echo := func(w http.ResponseWriter, r *http.Request) { must(w.Write(must(io.ReadAll(r.Body)))) }
@@ -77,14 +88,25 @@ func serve(b *testing.B, system string) string {
 // A caller sends a payload to the server, and returns the response.
 type caller func(payload []byte) ([]byte, error)
 
-func hearsayCaller(b *testing.B) caller {
+// connect starts a server, and a node in its cluster.
+func connect(b *testing.B) (*hearsay.Node, member.NodeID) {
 	node := must(hearsay.Start(b.Context(), config("client", serve(b, "hearsay"))))
 	b.Cleanup(func() { node.Close() })
 	if err := node.WaitReady(b.Context()); err != nil {
 		b.Fatal(err)
 	}
 	server, _ := node.Lookup("server")
-	return func(payload []byte) ([]byte, error) { return node.Request(b.Context(), server.ID, "echo", payload) }
+	return node, server.ID
+}
+
+func requestCaller(b *testing.B) caller {
+	node, server := connect(b)
+	return func(payload []byte) ([]byte, error) { return node.Request(b.Context(), server, "echo", payload) }
+}
+
+func methodCaller(b *testing.B) caller {
+	node, server := connect(b)
+	return func(payload []byte) ([]byte, error) { return echoMethod.Call(b.Context(), node, server, payload) }
 }
 
 // httpCaller uses HTTP/1.1, with one kept connection for each caller.
@@ -108,7 +130,8 @@ func httpCaller(b *testing.B) caller {
 func BenchmarkEcho(b *testing.B) {
 	for _, size := range []int{100, 10_000} {
 		for _, callers := range []int{1, 64} {
-			b.Run(fmt.Sprintf("%dB/%d/hearsay", size, callers), func(b *testing.B) { measure(b, hearsayCaller(b), size, callers) })
+			b.Run(fmt.Sprintf("%dB/%d/request", size, callers), func(b *testing.B) { measure(b, requestCaller(b), size, callers) })
+			b.Run(fmt.Sprintf("%dB/%d/method", size, callers), func(b *testing.B) { measure(b, methodCaller(b), size, callers) })
 			b.Run(fmt.Sprintf("%dB/%d/http", size, callers), func(b *testing.B) { measure(b, httpCaller(b), size, callers) })
 		}
 	}
