@@ -19,9 +19,11 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/discover"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 	"github.com/hearsay-gossip/hearsay/ring"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
+	"github.com/hearsay-gossip/hearsay/typed"
 )
 
 // realHosts run real nodes on a network in memory.
@@ -123,7 +125,7 @@ func (h *realHosts) run(p *program, name string, f func()) {
 }
 
 func (h *realHosts) stop(p *program, verb string) {
-	node := p.anyNode.(*hearsay.Node)
+	node := p.AnyNode.(*hearsay.Node)
 	switch verb {
 	case leave:
 		_ = node.Shutdown(p.ctx) // it fails behind a partition
@@ -198,6 +200,32 @@ func (h *realHosts) stall(p *program) {
 		time.Sleep(10 * time.Second)
 		p.stalled.Add(-1)
 	}
+}
+
+func (*realHosts) handleSlowly(p *program, f func(string) (string, error)) {
+	slowly := func(_ context.Context, text string) (string, error) {
+		defer time.Sleep(slowRun)
+		return f(text)
+	}
+	if limit := slowLimit(p.host); limit > 1 {
+		method := typed.Method[string, string]{Topic: slowTopic, Limit: limit, InCodec: textCodec{}, OutCodec: textCodec{}}
+		method.Handle(p.ctx, p.AnyNode.(*hearsay.Node), slowly)
+		return
+	}
+	p.HandleQueries(p.ctx, slowTopic, func(ctx context.Context, q hearsay.Question) ([]byte, error) {
+		answer, err := slowly(ctx, string(q.Payload))
+		return []byte(answer), err
+	})
+}
+
+type textCodec struct{}
+
+func (textCodec) Encode(text string) ([]byte, error) { return []byte(text), nil }
+func (textCodec) Decode(b []byte) (string, error)    { return string(b), nil }
+
+func (*realHosts) requestEntries(p *program) int {
+	node := p.AnyNode.(*hearsay.Node)
+	return hinge.Open(node).Driver(node).(interface{ RequestEntries() int }).RequestEntries()
 }
 
 // relaying is a transport whose open streams hang in a partition, unlike those of package mem.

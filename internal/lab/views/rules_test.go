@@ -28,6 +28,10 @@ type hosts interface {
 	watch(p *program, seen *picture)
 	// stall may let a handler take long.
 	stall(p *program)
+	// handleSlowly answers slowTopic with f, in slowRun for each request if these nodes' handlers can take time.
+	handleSlowly(p *program, f func(text string) (string, error))
+	// requestEntries returns how many entries the request table of a node has.
+	requestEntries(p *program) int
 }
 
 // world is one play of a story.
@@ -64,7 +68,7 @@ func newWorld(s story) *world {
 	return &world{
 		story: s, broken: map[string]string{},
 		programs: make([]*program, n), inboxes: make([]*inbox, n), crashes: make([]int, n), cutOff: make([]bool, n),
-		isLost: make([]bool, n), requests: requests{calls: map[string]*call{}}, stopped: map[member.NodeID]time.Duration{},
+		isLost: make([]bool, n), requests: newRequests(), stopped: map[member.NodeID]time.Duration{},
 	}
 }
 
@@ -154,6 +158,9 @@ func (w *world) do(s step) {
 	case deeds[s.verb] != nil:
 		deeds[s.verb](p, w.hosts.elapsed().String())
 	default:
+		if s.verb == leave {
+			w.busyBeforeLeave(p)
+		}
 		w.noteStop(p.Self().ID)
 		w.programs[s.host], w.cutOff[s.host] = nil, false
 		hasMetMember := p.ready.Load() && p.sawJoin.Load() // the last node of a cluster is ready by itself
@@ -170,6 +177,7 @@ func (w *world) do(s step) {
 }
 
 func (w *world) start(host int) {
+	w.requests.setLeaving(host, nil)
 	if w.inboxes[host] == nil || w.restarts != withDisk {
 		w.inboxes[host], w.crashes[host] = &inbox{got: map[string]bool{}, last: map[hearsay.MessageID]uint64{}}, 0
 	}

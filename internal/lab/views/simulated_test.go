@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
 	"github.com/hearsay-gossip/hearsay/ring"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
@@ -35,7 +36,7 @@ func playSimulated(t *testing.T, s story) map[string]string {
 	return w.broken
 }
 
-func nodeOf(p *program) *sim.Node { return p.anyNode.(*sim.Node) }
+func nodeOf(p *program) *sim.Node { return p.AnyNode.(*sim.Node) }
 
 func (h *simulatedHosts) start(p *program) {
 	index := p.host
@@ -125,3 +126,14 @@ func (*simulatedHosts) watch(p *program, seen *picture) {
 
 // stall does nothing, because the handlers of a lab take no time.
 func (*simulatedHosts) stall(*program) {}
+
+func (*simulatedHosts) handleSlowly(p *program, f func(string) (string, error)) {
+	p.HandleQueries(p.ctx, slowTopic, func(_ context.Context, q hearsay.Question) ([]byte, error) {
+		answer, err := f(string(q.Payload))
+		return []byte(answer), err
+	})
+}
+
+func (*simulatedHosts) requestEntries(p *program) int {
+	return hinge.Open((*sim.Cluster)(nil)).RequestEntries(nodeOf(p))
+}

@@ -104,7 +104,7 @@ func draw(seed uint64) story {
 	pause := func() time.Duration {
 		return time.Duration(pick(r, 0, 50, 1000, 3000, 5000, 12_000, 20_000, 45_000, 90_000)) * time.Millisecond
 	}
-	names := append(slices.Sorted(maps.Keys(deeds)), "request", "request") // a request matters most just before a fault
+	names := append(slices.Sorted(maps.Keys(deeds)), "request", "request", "overload") // a request matters most just before a fault
 	for range 1 + r.IntN(5) {
 		verbs := pick(r, []string{leave, start}, []string{closing, start}, []string{kill, start}, []string{powerOff, start},
 			[]string{powerOff, start}, []string{cut, heal}, []string{cut, heal}, []string{kill, start, kill, start, kill, start})
