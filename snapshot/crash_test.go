@@ -20,10 +20,10 @@ type history struct {
 	begun uint64 // the last that was begun to be written
 }
 
-// live opens the store and saves the next states until it is done or the
+// live opens the log and saves the next states until it is done or the
 // machine crashes.
 func (h *history) live(disk *snapshottest.Disk, saves int) error {
-	s, _, _, err := snapshot.Open(disk, dir, identity)
+	s, _, _, err := snapshot.OpenLog(disk, dir, identity)
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func (h *history) live(disk *snapshottest.Disk, saves int) error {
 
 // check opens the directory after a reboot: S1.
 func (h *history) check(disk *snapshottest.Disk) error {
-	s, records, report, err := snapshot.Open(disk, dir, identity)
+	s, records, report, err := snapshot.OpenLog(disk, dir, identity)
 	if err != nil {
 		return err
 	}
@@ -144,9 +144,9 @@ func TestRefusalThenCrashLosesNothingAcknowledged(t *testing.T) {
 	}
 }
 
-// Two mutants that S1 must detect. Each breaks one promise of the store, and some crash must show
+// Two mutants that S1 must detect. Each breaks one promise of the log, and some crash must show
 // that. Otherwise the simulated disk loses less than a real one.
-func TestCrashesFindAStoreThatSkipsASync(t *testing.T) {
+func TestCrashesFindASnapshotThatSkipsASync(t *testing.T) {
 	for name, mutant := range map[string]func(*snapshottest.Disk) snapshot.FS{
 		"no sync of the file":      func(d *snapshottest.Disk) snapshot.FS { return noSync{d} },
 		"no sync of the directory": func(d *snapshottest.Disk) snapshot.FS { return noSyncDir{d} },
@@ -154,7 +154,7 @@ func TestCrashesFindAStoreThatSkipsASync(t *testing.T) {
 		killed := false
 		for seed := uint64(0); seed < 200 && !killed; seed++ {
 			disk := snapshottest.NewDisk(seed)
-			s, _, _, err := snapshot.Open(mutant(disk), dir, identity)
+			s, _, _, err := snapshot.OpenLog(mutant(disk), dir, identity)
 			if err != nil {
 				t.Fatal(err)
 			}

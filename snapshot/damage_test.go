@@ -1,6 +1,7 @@
 package snapshot_test
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -34,21 +35,16 @@ func content(t *testing.T, disk *snapshottest.Disk, name string) []byte {
 	return b
 }
 
-// checkHarmless checks a damaged generation 2 over an intact generation 1. Open must
-// return a prefix of the newer state, or the older state, and report the damage. A second
-// Open must return the same. The next Save must repair it and set the damaged file aside.
+// checkHarmless checks a damaged generation 4 over an intact generation 2. OpenLog must return the older state, followed
+// by what it can read of the newer one, and report the damage. A second call must return the same. The next Save must
+// repair it and set the damaged file aside.
 func checkHarmless(t *testing.T, damage string, broken []byte) {
 	t.Helper()
 	disk := saved(t, small(1), small(2))
-	disk.Replace(file(2), broken)
+	disk.Replace(file(4), broken)
 	s, records, report := mustOpen(t, disk)
-	cut := len(records) > 0 && len(records) <= 3 && equal(records, small(2)[:len(records)]) && report.Generation == 2
-	older := equal(records, small(1)) && report.Older && report.Generation == 1
-	if !cut && !older || len(report.Damaged) != 1 {
+	if !isSalvaged(records) || !report.Lost() || len(report.Damaged) != 1 {
 		t.Fatalf("%s: records %v, report %+v", damage, records, report)
-	}
-	if len(records) < 3 && !report.Cut {
-		t.Fatalf("%s: the truncation is not reported: %+v", damage, report)
 	}
 	mustClose(t, s)
 	s, again, _ := mustOpen(t, disk)
@@ -56,14 +52,22 @@ func checkHarmless(t *testing.T, damage string, broken []byte) {
 		t.Fatalf("%s: a second Open returns different records", damage)
 	}
 	mustSave(t, s, small(3))
-	want := []string{file(1), file(2) + ".corrupt-1", file(3)}
+	want := []string{file(2), file(4) + ".corrupt-1", file(6)}
 	if !slices.Equal(disk.Names(), want) {
 		t.Fatalf("%s: files %q, want %q", damage, disk.Names(), want)
 	}
 }
 
+// isSalvaged reports whether records begin with small(1), and have none that was never saved.
+func isSalvaged(records []snapshot.Record) bool {
+	isInvented := func(r snapshot.Record) bool {
+		return !slices.ContainsFunc(slices.Concat(small(1), small(2)), func(s snapshot.Record) bool { return r.Type == s.Type && bytes.Equal(r.Payload, s.Payload) })
+	}
+	return len(records) >= 3 && equal(records[:3], small(1)) && !slices.ContainsFunc(records, isInvented)
+}
+
 func TestEveryBitFlipIsDetectedOrHarmlesslyCut(t *testing.T) {
-	whole := content(t, saved(t, small(1), small(2)), file(2))
+	whole := content(t, saved(t, small(1), small(2)), file(4))
 	for bit := range 8 * len(whole) {
 		broken := slices.Clone(whole)
 		broken[bit/8] ^= 1 << (bit % 8)
@@ -72,7 +76,7 @@ func TestEveryBitFlipIsDetectedOrHarmlesslyCut(t *testing.T) {
 }
 
 func TestEveryTruncationIsDetected(t *testing.T) {
-	whole := content(t, saved(t, small(1), small(2)), file(2))
+	whole := content(t, saved(t, small(1), small(2)), file(4))
 	for n := range whole {
 		checkHarmless(t, "truncated", whole[:n])
 		// the same with the length kept and zeros, as a lost write leaves it
@@ -84,10 +88,10 @@ func TestEveryTruncationIsDetected(t *testing.T) {
 }
 
 func TestTrailingBytesCostNothing(t *testing.T) {
-	whole := content(t, saved(t, small(1), small(2)), file(2))
+	whole := content(t, saved(t, small(1), small(2)), file(4))
 	for _, tail := range [][]byte{{0}, make([]byte, 4096), whole} {
 		disk := saved(t, small(1), small(2))
-		disk.Replace(file(2), append(slices.Clone(whole), tail...))
+		disk.Replace(file(4), append(slices.Clone(whole), tail...))
 		_, records, report := mustOpen(t, disk)
 		if !equal(records, small(2)) || report.Lost() || len(report.Damaged) != 1 || !errors.Is(report.Damaged[0], snapshot.ErrTrailing) {
 			t.Errorf("records %v, report %+v", records, report)
@@ -95,10 +99,10 @@ func TestTrailingBytesCostNothing(t *testing.T) {
 	}
 }
 
-// Records of an older generation are refused, even if they line up in the newer file.
-func TestRecordsOfAnotherGenerationAreNotAccepted(t *testing.T) {
+// Records of an older generation count as damage, even if they line up in the newer file.
+func TestRecordsOfAnotherGenerationAreDetected(t *testing.T) {
 	disk := saved(t, small(1), small(2))
-	newer, older := content(t, disk, file(2)), content(t, disk, file(1))
+	newer, older := content(t, disk, file(4)), content(t, disk, file(2))
 	const header = 56
 	checkHarmless(t, "older records under a newer header", append(slices.Clone(newer[:header]), older[header:]...))
 	checkHarmless(t, "older tail", append(slices.Clone(newer[:header+10]), older[header+10:]...))
@@ -107,41 +111,40 @@ func TestRecordsOfAnotherGenerationAreNotAccepted(t *testing.T) {
 
 func TestBothGenerationsDamagedLosesAllAndSaysSo(t *testing.T) {
 	disk := saved(t, small(1), small(2))
-	disk.Replace(file(1), []byte("gone"))
-	disk.Replace(file(2), nil)
+	disk.Replace(file(2), []byte("gone"))
+	disk.Replace(file(4), nil)
 	s, records, report := mustOpen(t, disk)
-	if len(records) != 0 || !report.Lost() || report.Generation != 0 || len(report.Damaged) != 2 {
+	if len(records) != 0 || !report.Lost() || len(report.Damaged) != 2 {
 		t.Errorf("records %v, report %+v", records, report)
 	}
 	mustSave(t, s, small(3))
-	if want := []string{file(1) + ".corrupt-2", file(2) + ".corrupt-1", file(3)}; !slices.Equal(disk.Names(), want) {
+	if want := []string{file(2) + ".corrupt-1", file(4) + ".corrupt-1", file(6)}; !slices.Equal(disk.Names(), want) {
 		t.Errorf("files %q, want %q", disk.Names(), want)
 	}
 }
 
 func TestFilesSetAsideAreBounded(t *testing.T) {
 	disk := snapshottest.NewDisk(1)
-	for range 10 {
+	for i := range 10 {
 		s, _, _ := mustOpen(t, disk)
 		mustSave(t, s, small(1))
-		disk.Replace(file(int(s.Generation())), []byte("rotten"))
+		disk.Replace(file(2*(i+1)), []byte("rotten"))
 		mustClose(t, s)
 	}
 	s, _, _ := mustOpen(t, disk)
 	mustSave(t, s, small(2))
 	aside := slices.DeleteFunc(disk.Names(), func(n string) bool { return !strings.Contains(n, ".corrupt-") })
-	if len(aside) != 4 || !strings.HasPrefix(aside[3], file(10)) {
+	if len(aside) != 4 || !strings.HasPrefix(aside[3], file(20)) {
 		t.Errorf("set aside: %q, want the last four", aside)
 	}
 }
 
-// Memory is not allocated by the length that a file claims: 70 bytes that claim 16 MiB cost one
-// buffer.
-func TestClaimedLengthIsNotAllocated(t *testing.T) {
-	whole := content(t, saved(t, small(1)), file(1))
-	broken := binary.BigEndian.AppendUint32(slices.Clone(whole[:56]), snapshot.MaxPayload)
+// A length above the maximum allocates nothing.
+func TestAnImpossibleLengthIsNotAllocated(t *testing.T) {
+	whole := content(t, saved(t, small(1)), file(2))
+	broken := binary.BigEndian.AppendUint32(slices.Clone(whole[:56]), snapshot.MaxPayload+1)
 	disk := saved(t, small(1))
-	disk.Replace(file(1), append(broken, 1, 2, 3))
+	disk.Replace(file(2), append(broken, 1, 2, 3))
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	_, records, _ := mustOpen(t, disk)
@@ -153,14 +156,14 @@ func TestClaimedLengthIsNotAllocated(t *testing.T) {
 
 func TestLaterFormatIsRefusedAndUntouched(t *testing.T) {
 	disk := saved(t, small(1), small(2))
-	later := content(t, disk, file(2))
-	binary.BigEndian.PutUint32(later[8:], 2)
+	later := content(t, disk, file(4))
+	binary.BigEndian.PutUint32(later[8:], 3)
 	binary.BigEndian.PutUint32(later[52:], crc32.Checksum(later[:52], crc32.MakeTable(crc32.Castagnoli)))
-	disk.Replace(file(2), later)
-	if _, _, _, err := snapshot.Open(disk, dir, identity); !errors.Is(err, snapshot.ErrFormat) {
-		t.Errorf("Open = %v, want ErrFormat", err)
+	disk.Replace(file(4), later)
+	if _, _, _, err := snapshot.OpenLog(disk, dir, identity); !errors.Is(err, snapshot.ErrFormat) {
+		t.Errorf("OpenLog = %v, want ErrFormat", err)
 	}
-	if !slices.Equal(content(t, disk, file(2)), later) {
+	if !slices.Equal(content(t, disk, file(4)), later) {
 		t.Error("the refused file was changed")
 	}
 }
@@ -175,8 +178,8 @@ func TestGoldenFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := content(t, saved(t, small(1)), file(1))
-	if !slices.Equal(got, want) {
+	got, err := snapshot.Encode(identity, 1, small(1))
+	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("wrote\n% x\nwant\n% x", got, want)
 	}
 	disk := snapshottest.NewDisk(1)

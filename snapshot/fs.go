@@ -11,11 +11,11 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/errno"
 )
 
-// ErrLocked is returned by [FS.Lock], and by [Open], when another process holds
+// ErrLocked is returned by [FS.Lock], and by [OpenLog], when another process holds
 // the directory.
 var ErrLocked = errors.New("directory is in use by another process")
 
-// FS is what a [Store] needs of a file system. Names are paths, joined by path/filepath. [OS] is
+// FS is what a [Log] needs of a file system. Names are paths, joined by path/filepath. [OS] is
 // the file system of the operating system; snapshottest.Disk can be made to fail. If a file or
 // folder is missing, the error wraps fs.ErrNotExist.
 type FS interface {

@@ -10,12 +10,12 @@ import (
 	"github.com/hearsay-gossip/hearsay/snapshot/snapshottest"
 )
 
-// FuzzOpen replaces the newer generation by any bytes, over an undamaged older one. Open
-// must then succeed, or refuse with a named error. The records are those before the damage,
-// byte for byte, or the older state; and the next Save repairs the directory.
-func FuzzOpen(f *testing.F) {
+// FuzzSnapshot replaces the newer snapshot by any bytes, over an undamaged older one. OpenLog must then succeed, or refuse
+// with a named error. Unless the bytes begin with a whole snapshot, the older state comes first. The next Save repairs
+// the directory.
+func FuzzSnapshot(f *testing.F) {
 	disk := snapshottest.NewDisk(1)
-	s, _, _, err := snapshot.Open(disk, dir, identity)
+	s, _, _, err := snapshot.OpenLog(disk, dir, identity)
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -24,7 +24,7 @@ func FuzzOpen(f *testing.F) {
 			f.Fatal(err)
 		}
 	}
-	whole, err := disk.Content(file(2))
+	whole, err := disk.Content(file(4))
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -36,19 +36,18 @@ func FuzzOpen(f *testing.F) {
 
 	f.Fuzz(func(t *testing.T, broken []byte) {
 		disk := disk.Copy(1)
-		disk.Replace(file(2), broken)
-		s, records, report, err := snapshot.Open(disk, dir, identity)
+		disk.Replace(file(4), broken)
+		s, records, report, err := snapshot.OpenLog(disk, dir, identity)
 		if errors.Is(err, snapshot.ErrFormat) || errors.Is(err, snapshot.ErrIdentity) {
 			return
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		if report.Older != (report.Generation == 1) || report.Older && !equal(records, small(1)) {
+		encoded, err := snapshot.Encode(identity, 4, records)
+		isWhole := err == nil && bytes.HasPrefix(broken, encoded)
+		if !isWhole && (len(records) < 3 || !equal(records[:3], small(1)) || len(report.Damaged) == 0) {
 			t.Fatalf("records %v, report %+v", records, report)
-		}
-		if !report.Older && !bytes.HasPrefix(broken, encoded(t, 2, records)) {
-			t.Fatalf("the records are not the head of the file: %v", records)
 		}
 		if err := s.Save(slices.Values(records)); err != nil {
 			t.Fatal(err)
@@ -56,22 +55,9 @@ func FuzzOpen(f *testing.F) {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
-		_, again, report, err := snapshot.Open(disk, dir, identity)
+		_, again, report, err := snapshot.OpenLog(disk, dir, identity)
 		if err != nil || report.Lost() || !equal(again, records) {
 			t.Fatalf("not healed: %v, report %+v", err, report)
 		}
 	})
-}
-
-// encoded returns the file of a generation with the records, without its end.
-func encoded(t *testing.T, generation int, records []snapshot.Record) []byte {
-	t.Helper()
-	disk := snapshottest.NewDisk(1)
-	s, _, _ := mustOpen(t, disk)
-	for s.Generation() < uint64(generation) {
-		mustSave(t, s, records)
-	}
-	const end = 4 + 1 + 4 + 4
-	b := content(t, disk, file(generation))
-	return b[:len(b)-end]
 }

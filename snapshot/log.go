@@ -22,9 +22,7 @@ var ErrNoBase = errors.New("changes need a snapshot first")
 // Log is an open state directory that takes changes as well as snapshots, so that the cost of a save
 // follows what has changed. It is not safe for concurrent use, except as [Log.Compact] says.
 //
-// Snapshots are those of a [Store]. The changes since snapshot N are in generation N+1, which has
-// format 2. So a Store, and a release that has only that, refuses a directory whose newest
-// generation has changes, and opens one whose newest generation is a snapshot.
+// The changes since snapshot N are in generation N+1, which has format 2.
 //
 // Compaction seals the changes in N+1, which says that they lead to snapshot N+2. Further changes go
 // to N+3 while that snapshot is written. All files from snapshot N on stay until snapshot N+4 is
@@ -65,14 +63,14 @@ func (l *Log) Large() bool {
 	return l.changes != nil && !l.changes.refused && l.changes.size > max(l.size.Load(), compactMin)
 }
 
-// Compacted reports whether the newest generation is an intact snapshot, so that a [Store] would
-// find all that was saved. No compaction may be under way.
+// Compacted reports whether the newest generation is an intact snapshot.
+// No compaction may be under way.
 func (l *Log) Compacted() bool { return l.based && l.intact == l.generation }
 
 // Append adds changes, and returns when they are durable. After a crash [OpenLog] returns all of them
 // or none. Without changes it does nothing, unless a full disk has refused earlier ones.
 //
-// Errors are [ErrNoBase] and those of [Store.Save]. The file system must be an [AppendFS].
+// Errors are [ErrNoBase] and those of [Log.Save]. The file system must be an [AppendFS].
 func (l *Log) Append(changes iter.Seq[Record]) error { return l.append(changes, markEnd) }
 
 // Compact is [Log.Append] for changes that lead to the given state. It returns a function that writes
@@ -90,7 +88,10 @@ func (l *Log) Compact(changes, state iter.Seq[Record]) (finish func() error, err
 	return func() error { return l.snapshot(generation, state) }, nil
 }
 
-// Save writes a snapshot, and returns when it is durable. Errors are those of [Store.Save].
+// Save writes a snapshot, and returns when it is durable. It reads the sequence once, while it writes the file.
+//
+// If the error wraps [ErrDegraded], the disk has failed. The directory then has the state that was saved last, or
+// already the new one, and Save may be called again. [ErrTooLarge] and [ErrType] mean that a record is invalid.
 func (l *Log) Save(state iter.Seq[Record]) error {
 	if err := l.usable(); err != nil {
 		return err
@@ -106,8 +107,8 @@ func (l *Log) Save(state iter.Seq[Record]) error {
 // fence is the generation of the file that [Log.Fence] writes.
 const fence uint64 = math.MaxUint64
 
-// Fence makes a [Store] refuse the directory until [Log.Unfence], also after a crash. It writes a file
-// of format 2 with the highest generation, which a Log ignores. Both may be called concurrently with
+// Fence marks the directory as in use until [Log.Unfence], so the mark shows a crash to the next process. It writes
+// a file of format 2 with the highest generation, which [OpenLog] ignores. Both may be called concurrently with
 // other methods.
 func (l *Log) Fence() error { return l.publishHeader(fence) }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -93,15 +94,6 @@ func (w *writer) open(disk snapshot.FS) error {
 
 var errLost = errors.New("state was lost")
 
-// checkOlderRelease checks that a store refuses the directory, or finds all that was acknowledged.
-func (w *writer) checkOlderRelease(disk *snapshottest.Disk) error {
-	_, records, _, err := snapshot.Open(disk.Copy(1), dir, identity)
-	if errors.Is(err, snapshot.ErrFormat) || err == nil && len(records) >= w.acked && equal(records, w.state[:len(records)]) {
-		return nil
-	}
-	return fmt.Errorf("a store finds %d of %d acknowledged records: %w", len(records), w.acked, errors.Join(errLost, err))
-}
-
 // crashes interrupts the work at each call in turn, by a loss of power or by killing the process. The
 // next process is interrupted as well, and then the power fails.
 func crashes(wrap func(*snapshottest.Disk) snapshot.FS) (runs int, err error) {
@@ -126,10 +118,7 @@ func crashes(wrap func(*snapshottest.Disk) snapshot.FS) (runs int, err error) {
 				}
 			}
 			runs++
-			if err = w.checkOlderRelease(disk); err == nil {
-				err = w.open(disk)
-			}
-			if err != nil {
+			if err = w.open(disk); err != nil {
 				return runs, fmt.Errorf("call %d, random seed %d: %w", at, seed, err)
 			}
 		}
@@ -186,8 +175,8 @@ func TestLogLosesNothingAcknowledgedIfAnyCallFails(t *testing.T) {
 					t.Fatalf("%s %d: %v", op, at, err)
 				}
 				disk.Reboot()
-				if err := w.open(disk); errors.Join(err, w.checkOlderRelease(disk)) != nil {
-					t.Fatalf("%s %d, random seed %d: %v, %v", op, at, seed, err, w.checkOlderRelease(disk))
+				if err := w.open(disk); err != nil {
+					t.Fatalf("%s %d, random seed %d: %v", op, at, seed, err)
 				}
 			}
 		}
@@ -247,44 +236,23 @@ func TestLogNoticesThatItsDirectoryWasReplaced(t *testing.T) {
 	}
 }
 
-func TestAStoreOpensALogOnlyIfThatIsCompacted(t *testing.T) {
-	disk, w := worked(t, "ss")
-	if _, _, _, err := snapshot.Open(disk.Copy(1), dir, identity); !errors.Is(err, snapshot.ErrFormat) || w.log.Compacted() {
-		t.Errorf("a store that finds changes returns %v", err)
-	}
-	if err := w.compact(false); err != nil || !w.log.Compacted() {
-		t.Fatal(err)
-	}
-	disk.Reboot()
-	s, records, report := mustOpen(t, disk)
-	if !equal(records, w.state) || len(report.Damaged) > 0 {
-		t.Errorf("a store finds %d records, report %+v", len(records), report)
-	}
-	w.change()
-	mustSave(t, s, w.state)
-	mustClose(t, s)
-	w.acked = len(w.state)
-	if mustOpenLog(t, w, disk); !w.log.Compacted() {
-		t.Error("the log cannot go on from the snapshot of a store")
-	}
-}
-
-func TestAFenceKeepsOutStoresAndNoLogs(t *testing.T) {
+func TestAFenceOutlastsACrashAndCompactions(t *testing.T) {
+	const fence = "snapshot-ffffffffffffffff"
+	isFenced := func(disk *snapshottest.Disk) bool { return slices.Contains(disk.Names(), filepath.Join(dir, fence)) }
 	disk, w := worked(t, "s")
 	if err := errors.Join(w.log.Fence(), w.compact(false), w.compact(false)); err != nil {
 		t.Fatal(err)
 	}
 	disk.Reboot()
-	if _, _, _, err := snapshot.Open(disk, dir, identity); !errors.Is(err, snapshot.ErrFormat) {
-		t.Errorf("a store that finds the fence returns %v", err)
+	if mustOpenLog(t, w, disk); !isFenced(disk) || !w.log.Compacted() {
+		t.Errorf("after a crash: files %q", disk.Names())
 	}
-	mustOpenLog(t, w, disk)
-	if err := errors.Join(w.log.Fence(), w.compact(false), w.log.Unfence(), w.log.Unfence()); err != nil {
-		t.Fatal(err)
+	if err := errors.Join(w.log.Fence(), w.save(), w.log.Unfence(), w.log.Unfence()); err != nil || w.log.Compacted() {
+		t.Fatalf("changes count as compacted, or: %v", err)
 	}
 	disk.Reboot()
-	if _, records, _ := mustOpen(t, disk); !equal(records, w.state) {
-		t.Errorf("a store finds %d records of %d", len(records), len(w.state))
+	if mustOpenLog(t, w, disk); isFenced(disk) {
+		t.Errorf("after Unfence: files %q", disk.Names())
 	}
 }
 

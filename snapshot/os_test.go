@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 // child saves state after state and prints the number of each once it is
 // acknowledged, until it is killed. It prints "locked" if it may not.
 func child(dir string) int {
-	s, records, _, err := snapshot.Open(snapshot.OS(), dir, identity)
+	s, records, _, err := snapshot.OpenLog(snapshot.OS(), dir, identity)
 	if errors.Is(err, snapshot.ErrLocked) {
 		fmt.Println("locked")
 		return 0
@@ -65,7 +65,7 @@ func start(t *testing.T, dir string) (*exec.Cmd, *bufio.Scanner) {
 func TestRealDirectoryRoundTripsForItsOwnerOnly(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a", "b")
 	for k := uint64(1); k <= 4; k++ {
-		s, records, report, err := snapshot.Open(snapshot.OS(), dir, identity)
+		s, records, report, err := snapshot.OpenLog(snapshot.OS(), dir, identity)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -95,7 +95,7 @@ func TestRealDirectoryRoundTripsForItsOwnerOnly(t *testing.T) {
 
 func TestSecondProcessIsRefused(t *testing.T) {
 	dir := t.TempDir()
-	s, _, _, err := snapshot.Open(snapshot.OS(), dir, identity)
+	s, _, _, err := snapshot.OpenLog(snapshot.OS(), dir, identity)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +138,7 @@ func TestKilledProcessLosesNothingAcknowledged(t *testing.T) {
 		if err := cmd.Wait(); !errors.As(err, &killed) {
 			t.Fatalf("the child ended with %v", err)
 		}
-		s, records, report, err := snapshot.Open(snapshot.OS(), dir, identity)
+		s, records, report, err := snapshot.OpenLog(snapshot.OS(), dir, identity)
 		if err != nil {
 			t.Fatal(err)
 		}

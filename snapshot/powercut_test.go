@@ -10,13 +10,13 @@ import (
 
 func TestARealSnapshotSurvivesAPowerCut(t *testing.T) {
 	disk := powercut.New(t)
-	s, _, _, err := snapshot.Open(snapshot.OS(), filepath.Join(disk.Dir, "a", "b"), identity)
+	s, _, _, err := snapshot.OpenLog(snapshot.OS(), filepath.Join(disk.Dir, "a", "b"), identity)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
 	mustSave(t, s, numbered(1))
-	after, records, report, err := snapshot.Open(snapshot.OS(), filepath.Join(disk.Cut(), "a", "b"), identity)
+	after, records, report, err := snapshot.OpenLog(snapshot.OS(), filepath.Join(disk.Cut(), "a", "b"), identity)
 	if err != nil {
 		t.Fatal(err)
 	}

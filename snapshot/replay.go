@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"io/fs"
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -31,8 +30,11 @@ var ErrTail = errors.New("the last bytes cannot be read")
 // missing, and there may be parts of several snapshots among them. The next snapshot renames damaged
 // files, and keeps the last four.
 //
-// The directory may be that of another node of the cluster, as with [Inherit]. Errors are those of
-// [Open].
+// The directory may be that of another node of the cluster. From the next [Log.Save] on, it belongs to this node.
+//
+// The errors are [ErrLocked], [ErrIdentity], [ErrFormat] and [ErrDegraded]. The last one wraps an error of the file
+// system, if the directory cannot be created, locked or listed, or a file cannot be opened. The reason may be a lack of
+// file descriptors, for example, and then OpenLog must not return an older state.
 func OpenLog(fs FS, dir string, id Identity) (*Log, []Record, Report, error) {
 	d, err := lockDirectory(fs, dir, id)
 	if err != nil {
@@ -203,18 +205,6 @@ func (f *file) readEither(in io.Reader, id Identity) {
 		f.records, _, _ = parseSnapshot(b) // the header is the first fault
 		f.changes, f.whole = false, false
 	}
-}
-
-// readAll is [io.ReadAll] with one allocation if r knows its size.
-func readAll(r io.Reader) ([]byte, error) {
-	var b bytes.Buffer
-	if f, ok := r.(fs.File); ok {
-		if info, err := f.Stat(); err == nil && info.Size() < 1<<30 {
-			b.Grow(int(info.Size()) + bytes.MinRead)
-		}
-	}
-	_, err := b.ReadFrom(r)
-	return b.Bytes(), err
 }
 
 // parseHeader returns the format of a file, and the node that wrote it. ErrFormat and ErrIdentity mean

@@ -64,15 +64,15 @@ func (l *list) export(whole bool) (changes, all iter.Seq[[]byte]) {
 	return changes, all
 }
 
-// wantSaved closes the records, and checks that a release without logs finds all of them.
+// wantSaved closes the records, and checks that one snapshot has all of them.
 func wantSaved(t *testing.T, r *Records, cfg Config, want int) {
 	t.Helper()
 	if err := r.Close(); err != nil {
 		t.Fatal(err)
 	}
-	s, found, _, err := snapshot.Open(cfg.FS, cfg.Dir+"/"+servicesDir, owner)
-	if err != nil || len(found) != want {
-		t.Fatalf("%d records, want %d; error %v", len(found), want, err)
+	s, found, _, err := snapshot.OpenLog(cfg.FS, cfg.Dir+"/"+servicesDir, owner)
+	if err != nil || len(found) != want || !s.Compacted() {
+		t.Fatalf("%d records, want a snapshot of %d; error %v", len(found), want, err)
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ func TestAnAgentWithoutAnOwnerLeavesItsDataOnlyToASuccessor(t *testing.T) {
 	for runs, inherits := range map[time.Duration]bool{35 * time.Second: true, time.Hour: false} {
 		synctest.Test(t, func(t *testing.T) {
 			share := Share{Root: t.TempDir(), Owner: "a", Cluster: seal.ClusterID{1}}
-			running, _, _, err := snapshot.Open(snapshot.OS(), share.Root, snapshot.Identity{Cluster: share.Cluster})
+			running, _, _, err := snapshot.OpenLog(snapshot.OS(), share.Root, snapshot.Identity{Cluster: share.Cluster})
 			if err != nil {
 				t.Fatal(err)
 			}

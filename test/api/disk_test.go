@@ -206,32 +206,6 @@ func TestDataDirHasOneNodeAtATime(t *testing.T) {
 	}
 }
 
-func TestOlderReleasesOpenADataDirOnlyAfterACleanStop(t *testing.T) {
-	cfg := alone(onDisk(t.TempDir()))
-	n, err := Start(t.Context(), cfg)
-	mustSucceed(t, err)
-	open := func(dir string) error {
-		s, _, _, err := snapshot.Inherit(snapshot.OS(), dir, snapshot.Identity{Cluster: cfg.Ring.Cluster()})
-		if err != nil {
-			return err
-		}
-		return s.Close()
-	}
-	for i := range 2 {
-		putFacts(t, n, i, i+1, 1)
-		mustSucceed(t, n.Sync(t.Context()))
-	}
-	fence := filepath.Join(cfg.DataDir, "snapshot-ffffffffffffffff")
-	left, err := os.ReadFile(fence)
-	mustSucceed(t, err, n.Close(), open(cfg.DataDir), open(filepath.Join(cfg.DataDir, "facts")))
-	mustSucceed(t, os.WriteFile(fence, left, 0o600)) // as after a crash
-	if err := open(cfg.DataDir); !errors.Is(err, snapshot.ErrFormat) {
-		t.Errorf("after a crash: %v", err)
-	}
-	n, err = Start(t.Context(), cfg)
-	mustSucceed(t, err, n.Close(), open(cfg.DataDir))
-}
-
 func TestExportedFactsAreImportedWholeOrNotAtAll(t *testing.T) {
 	n, err := Start(t.Context(), alone(withoutSeeds))
 	mustSucceed(t, err)

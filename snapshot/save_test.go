@@ -35,30 +35,30 @@ func state(seed byte, n int) []snapshot.Record {
 	return records
 }
 
-func mustOpen(t *testing.T, disk snapshot.FS) (*snapshot.Store, []snapshot.Record, snapshot.Report) {
+func mustOpen(t *testing.T, disk snapshot.FS) (*snapshot.Log, []snapshot.Record, snapshot.Report) {
 	t.Helper()
-	s, records, report, err := snapshot.Open(disk, dir, identity)
+	s, records, report, err := snapshot.OpenLog(disk, dir, identity)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return s, records, report
 }
 
-func mustSave(t *testing.T, s *snapshot.Store, records []snapshot.Record) {
+func mustSave(t *testing.T, s *snapshot.Log, records []snapshot.Record) {
 	t.Helper()
 	if err := s.Save(slices.Values(records)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func mustClose(t *testing.T, s *snapshot.Store) {
+func mustClose(t *testing.T, s *snapshot.Log) {
 	t.Helper()
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// saved returns a disk on which each of states was saved in turn.
+// saved returns a disk on which each of states was saved in turn, as the generations 2, 4, 6 and so on.
 func saved(t *testing.T, states ...[]snapshot.Record) *snapshottest.Disk {
 	t.Helper()
 	disk := snapshottest.NewDisk(1)
@@ -81,8 +81,8 @@ func equal(a, b []snapshot.Record) bool {
 }
 
 func TestNewDirectoryIsEmptyAndSound(t *testing.T) {
-	s, records, report := mustOpen(t, snapshottest.NewDisk(1))
-	if len(records) != 0 || report.Generation != 0 || report.Lost() || len(report.Damaged) != 0 || s.Generation() != 0 {
+	_, records, report := mustOpen(t, snapshottest.NewDisk(1))
+	if len(records) != 0 || report.Generation != 0 || report.Lost() || len(report.Damaged) != 0 {
 		t.Errorf("records %v, report %+v", records, report)
 	}
 }
@@ -90,11 +90,11 @@ func TestNewDirectoryIsEmptyAndSound(t *testing.T) {
 func TestOpenReturnsWhatWasSaved(t *testing.T) {
 	for _, n := range []int{0, 1, 2, 3, 300} {
 		disk := saved(t, state(1, 5), state(2, n))
-		s, records, report := mustOpen(t, disk)
+		_, records, report := mustOpen(t, disk)
 		if !equal(records, state(2, n)) {
 			t.Errorf("%d records differ from what was saved", n)
 		}
-		if report.Generation != 2 || s.Generation() != 2 || report.Lost() || len(report.Damaged) != 0 || report.Leftovers != 0 {
+		if report.Generation != 4 || report.Lost() || len(report.Damaged) != 0 || report.Leftovers != 0 {
 			t.Errorf("%d records: report %+v", n, report)
 		}
 	}
@@ -102,17 +102,17 @@ func TestOpenReturnsWhatWasSaved(t *testing.T) {
 
 func TestTwoGenerationsStay(t *testing.T) {
 	disk := saved(t, state(1, 1), state(2, 2), state(3, 3), state(4, 4))
-	if want := []string{file(3), file(4)}; !slices.Equal(disk.Names(), want) {
+	if want := []string{file(6), file(8)}; !slices.Equal(disk.Names(), want) {
 		t.Errorf("files %q, want %q", disk.Names(), want)
 	}
 	s, _, _ := mustOpen(t, disk)
 	mustSave(t, s, state(5, 5))
-	if want := []string{file(4), file(5)}; !slices.Equal(disk.Names(), want) {
+	if want := []string{file(8), file(10)}; !slices.Equal(disk.Names(), want) {
 		t.Errorf("after reopening: files %q, want %q", disk.Names(), want)
 	}
 }
 
-func TestClosedStoreRefuses(t *testing.T) {
+func TestClosedLogRefuses(t *testing.T) {
 	s, _, _ := mustOpen(t, snapshottest.NewDisk(1))
 	mustClose(t, s)
 	if err := s.Save(slices.Values(state(1, 1))); !errors.Is(err, snapshot.ErrClosed) {
@@ -123,10 +123,10 @@ func TestClosedStoreRefuses(t *testing.T) {
 	}
 }
 
-func TestSecondStoreIsRefusedUntilTheFirstCloses(t *testing.T) {
+func TestSecondLogIsRefusedUntilTheFirstCloses(t *testing.T) {
 	disk := snapshottest.NewDisk(1)
 	s, _, _ := mustOpen(t, disk)
-	if _, _, _, err := snapshot.Open(disk, dir, identity); !errors.Is(err, snapshot.ErrLocked) {
+	if _, _, _, err := snapshot.OpenLog(disk, dir, identity); !errors.Is(err, snapshot.ErrLocked) {
 		t.Errorf("Open = %v, want ErrLocked", err)
 	}
 	mustClose(t, s)
@@ -136,13 +136,9 @@ func TestSecondStoreIsRefusedUntilTheFirstCloses(t *testing.T) {
 func TestForeignDirectoryIsRefusedAndUntouched(t *testing.T) {
 	disk := saved(t, state(1, 1), state(2, 2)).Copy(2)
 	names := disk.Names()
-	for _, id := range []snapshot.Identity{
-		{Cluster: identity.Cluster, Node: member.NodeID{9}},
-		{Cluster: [16]byte{9}, Node: identity.Node},
-	} {
-		if _, _, _, err := snapshot.Open(disk, dir, id); !errors.Is(err, snapshot.ErrIdentity) {
-			t.Errorf("Open as %v = %v, want ErrIdentity", id, err)
-		}
+	foreign := snapshot.Identity{Cluster: [16]byte{9}, Node: identity.Node}
+	if _, _, _, err := snapshot.OpenLog(disk, dir, foreign); !errors.Is(err, snapshot.ErrIdentity) {
+		t.Errorf("OpenLog = %v, want ErrIdentity", err)
 	}
 	if !slices.Equal(disk.Names(), names) {
 		t.Errorf("files %q, were %q", disk.Names(), names)
@@ -167,7 +163,7 @@ func TestCallersErrorsLeaveNoTrace(t *testing.T) {
 		if !errors.Is(err, tt.want) || errors.Is(err, snapshot.ErrDegraded) {
 			t.Errorf("Save = %v, want %v", err, tt.want)
 		}
-		if want := []string{file(1)}; !slices.Equal(disk.Names(), want) {
+		if want := []string{file(2)}; !slices.Equal(disk.Names(), want) {
 			t.Errorf("files %q", disk.Names())
 		}
 		mustSave(t, s, state(2, 2))
@@ -195,14 +191,14 @@ func TestRefusedCallIsDegradedAndCanBeRepeated(t *testing.T) {
 				if err := s.Save(slices.Values(state(2, 4))); !errors.Is(err, snapshot.ErrDegraded) || !errors.Is(err, cause) {
 					t.Fatalf("Save = %v, want ErrDegraded and %v", err, cause)
 				}
-				if s.Generation() != 1 {
-					t.Errorf("generation %d was not acknowledged", s.Generation())
+				if s.Based() {
+					t.Error("changes may follow a snapshot that has failed")
 				}
 				if _, records, report := mustOpen(t, disk.Copy(2)); !equal(records, state(1, 4)) && !equal(records, state(2, 4)) {
 					t.Errorf("after the refusal: report %+v", report)
 				}
 				mustSave(t, s, state(3, 4))
-				if want := []string{file(1), file(3)}; !slices.Equal(disk.Names(), want) {
+				if want := []string{file(2), file(6)}; !slices.Equal(disk.Names(), want) {
 					t.Errorf("files %q, want %q", disk.Names(), want)
 				}
 			})
@@ -219,7 +215,7 @@ func TestFullDiskEndsWithItsSpace(t *testing.T) {
 			t.Fatalf("Save = %v, want ENOSPC", err)
 		}
 	}
-	if want := []string{file(1)}; !slices.Equal(disk.Names(), want) {
+	if want := []string{file(2)}; !slices.Equal(disk.Names(), want) {
 		t.Errorf("files %q, want %q", disk.Names(), want)
 	}
 	disk.SetFull(false)
@@ -230,37 +226,11 @@ func TestFullDiskEndsWithItsSpace(t *testing.T) {
 	}
 }
 
-// Files that cannot be deleted do not pile up: Save returns an error before that, and works again
-// when the disk does.
-func TestUndeletableFilesAreBounded(t *testing.T) {
-	disk := snapshottest.NewDisk(1)
-	s, _, _ := mustOpen(t, disk)
-	disk.Fail(snapshottest.Remove, slices.Repeat([]error{syscall.EIO}, 1000)...)
-	var refused error
-	for range 30 {
-		if err := s.Save(slices.Values(state(1, 1))); err != nil {
-			refused = err
-		}
-	}
-	if !errors.Is(refused, snapshot.ErrDegraded) {
-		t.Errorf("Save = %v, want ErrDegraded", refused)
-	}
-	if n := len(disk.Names()); n > 12 {
-		t.Errorf("%d files", n)
-	}
-	disk.Reboot() // ends the refusals
-	s, _, _ = mustOpen(t, disk)
-	mustSave(t, s, state(2, 2))
-	if n := len(disk.Names()); n != 2 {
-		t.Errorf("%d files after the disk recovered: %q", n, disk.Names())
-	}
-}
-
 func TestOpenReportsRefusals(t *testing.T) {
 	for _, op := range []snapshottest.Op{snapshottest.Mkdir, snapshottest.Lock, snapshottest.List, snapshottest.Open} {
 		disk := saved(t, state(1, 1))
 		disk.Fail(op, syscall.EMFILE)
-		if _, _, _, err := snapshot.Open(disk, dir, identity); !errors.Is(err, snapshot.ErrDegraded) || !errors.Is(err, syscall.EMFILE) {
+		if _, _, _, err := snapshot.OpenLog(disk, dir, identity); !errors.Is(err, snapshot.ErrDegraded) || !errors.Is(err, syscall.EMFILE) {
 			t.Errorf("%s refused: Open = %v", op, err)
 		}
 		if _, records, _ := mustOpen(t, disk); !equal(records, state(1, 1)) {
@@ -273,7 +243,7 @@ func TestUnreadableFileFallsBack(t *testing.T) {
 	disk := saved(t, state(1, 4), state(2, 4))
 	disk.Fail(snapshottest.Read, syscall.EIO)
 	_, records, report := mustOpen(t, disk)
-	if !equal(records, state(1, 4)) || !report.Older || !report.Lost() || !errors.Is(report.Damaged[0], syscall.EIO) {
+	if !equal(records, state(1, 4)) || !report.Lost() || !errors.Is(report.Damaged[0], syscall.EIO) {
 		t.Errorf("report %+v", report)
 	}
 }
@@ -298,9 +268,9 @@ func TestFilesOfOthersAreLeftAlone(t *testing.T) {
 
 func TestExhaustedGenerationsAreAnError(t *testing.T) {
 	disk := saved(t, state(1, 1))
-	disk.Replace(filepath.Join(dir, "snapshot-"+strings.Repeat("f", 16)), []byte("forged"))
+	disk.Replace(filepath.Join(dir, "snapshot-"+strings.Repeat("f", 15)+"e"), []byte("forged"))
 	s, records, report := mustOpen(t, disk)
-	if !equal(records, state(1, 1)) || !report.Older {
+	if !equal(records, state(1, 1)) || !report.Lost() {
 		t.Errorf("report %+v", report)
 	}
 	if err := s.Save(none); !errors.Is(err, snapshot.ErrExhausted) {
