@@ -4,10 +4,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
 // smallDisk mounts a file system of its own, which needs root.
@@ -90,5 +92,23 @@ func TestRunReportsAFullDiskAfterALeave(t *testing.T) {
 	})
 	if !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("the last save: %v, want a full disk", err)
+	}
+}
+
+func TestADataDirectoryInMemoryIsAProblem(t *testing.T) {
+	dir, _ := smallDisk(t)
+	cfg := config("a", secret(t))
+	cfg.DataDir = filepath.Join(dir, "data")
+	isInMemory := func(f api.Finding) bool { return f.Code == api.ProblemDataInMemory }
+	before, err := Diagnose(t.Context(), cfg)
+	if err != nil || !slices.ContainsFunc(before.Findings, isInMemory) {
+		t.Errorf("before the start: %+v, %v", before.Findings, err)
+	}
+	a := start(t, cfg)
+	if list := a.listProblems(false); len(list) != 1 || list[0].Code != api.ProblemDataInMemory {
+		t.Errorf("problems: %+v", list)
+	}
+	if running, err := a.doctor.Diagnose(t.Context()); err != nil || len(running.Findings) != 1 || !isInMemory(running.Findings[0]) {
+		t.Errorf("while it runs: %+v, %v", running.Findings, err)
 	}
 }

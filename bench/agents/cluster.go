@@ -154,7 +154,9 @@ func (c *cluster) add(ctx context.Context) (*agent, error) {
 	a := c.newAgent()
 	secret := filepath.Join(a.dir, "secret")
 	a.args = []string{"agent", "--name", a.name, "--secret", secret, "--bind", a.ip + ":7946", "--http", a.ip + ":8500", "--dns", a.ip + ":8600"}
-	if !c.diskless {
+	if c.diskless {
+		a.args = append(a.args, launch.WithoutData(ctx, c.program)...)
+	} else {
 		a.args = append(a.args, "--data", filepath.Join(a.dir, "data"))
 	}
 	if c.conns > 0 {

@@ -59,6 +59,7 @@ const (
 	ProblemAgentHung            ProblemCode = "agent-hung"
 	ProblemDiskHung             ProblemCode = "disk-hung"
 	ProblemDiskFailing          ProblemCode = "disk-failing"
+	ProblemDataInMemory         ProblemCode = "data-in-memory"
 	ProblemAuditLogHung         ProblemCode = "audit-log-hung"
 	ProblemAuditLogFailing      ProblemCode = "audit-log-failing"
 	ProblemTokenInvalid         ProblemCode = "token-invalid"

@@ -97,6 +97,7 @@ func list(values []string) []string { return plaintext.List(strings.Join(values,
 func (c *agentCmd) config() (agent.Config, error) {
 	cfg := setting.Config[agent.Config](&c.Values)
 	cfg.Version = version()
+	cfg.DataDir = dataDir(c.Data)
 	cfg.Seeds = seeds(c.Join)
 	cfg.NodeMeta = c.NodeMeta                                   // a value may have spaces
 	cfg.CheckUpdateInterval = cmp.Or(c.CheckUpdateInterval, -1) // 0 would be the default
@@ -153,6 +154,9 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 	for _, name := range unknownVariables(t) {
 		cfg.Logger.Warn("environment variable is not a setting", "name", name)
 	}
+	if err := c.checkData(); err != nil {
+		return errors.Join(cfg.Validate(), err)
+	}
 	if err := abortOnCrash(); err != nil {
 		cfg.Logger.Warn("a crash will exit with code 2, as wrong settings do", "err", err)
 	}
@@ -167,7 +171,7 @@ func (c *agentCmd) Run(t *terminal, parsed *kong.Context) error {
 	defer end()
 	if t.service == nil {
 		go hurry(ended, t)
-	} else if err := recordCrashes(c.Data); err != nil {
+	} else if err := recordCrashes(cfg.DataDir); err != nil {
 		cfg.Logger.Info("a crash will leave no stack trace", "err", err)
 	}
 	var running atomic.Pointer[agent.Agent]

@@ -138,7 +138,7 @@ func (c *kvRestoreCmd) allUndoPaths(t *terminal) iter.Seq[string] {
 // dataUndoDir returns a directory below the agent's data, which is all that a container may be able to write to;
 // empty if there is none. Several clusters may share that data directory.
 func (c *kvRestoreCmd) dataUndoDir(t *terminal) string {
-	data := os.Getenv("HEARSAY_DATA")
+	data := dataDir(os.Getenv("HEARSAY_DATA"))
 	if data == "" {
 		return ""
 	}

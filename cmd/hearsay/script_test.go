@@ -46,7 +46,7 @@ func (a *agents) named(ts *testscript.TestScript, name string) *launch.Process {
 }
 
 // start NAME FLAG... runs "hearsay agent --name NAME" on free ports of the
-// loopback interface, unless the flags say otherwise, waits for the line that it
+// loopback interface and without a data directory, unless the flags say otherwise, waits for the line that it
 // prints when it is up, and sets NAME_HTTP, NAME_GOSSIP, NAME_ID and CLUSTER.
 func cmdStart(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) == 0 {
@@ -55,7 +55,7 @@ func cmdStart(ts *testscript.TestScript, neg bool, args []string) {
 	name, a := args[0], agentsOf(ts)
 	t := a.env.T().(testing.TB)
 	all := append([]string{"agent"}, args[1:]...)
-	for flag, value := range map[string]string{"--name": name, "--network": "local", "--bind": ports.Addr(t), "--http": ports.Addr(t)} {
+	for flag, value := range map[string]string{"--name": name, "--network": "local", "--data": dataOff, "--bind": ports.Addr(t), "--http": ports.Addr(t)} {
 		if !slices.Contains(args, flag) {
 			all = append(all, flag, value)
 		}

@@ -39,13 +39,13 @@ func (c *agentCmd) check() error {
 // checkAgain is like check inside a running agent. It opens no files if one is a pipe or the like, which may block.
 func (c *agentCmd) checkAgain() error {
 	if !slices.ContainsFunc(c.Inputs(), secretfile.IsOneShot) {
-		return c.check()
+		return cmp.Or(c.check(), c.checkData())
 	}
 	cfg, err := c.config()
 	if err != nil {
 		return err
 	}
-	return cfg.Validate()
+	return cmp.Or(cfg.Validate(), c.checkData())
 }
 
 // checkBeside is like checkAgain for settings that follow those of a running agent. A file that is also wrong for
@@ -61,7 +61,8 @@ func (c *agentCmd) checkBeside(running *agentCmd) error {
 	return err
 }
 
-// checkRest checks what does not keep the agent from starting: the definitions of services, and the environment.
+// checkRest checks the definitions of services and the environment, which do not keep the agent from starting. It also
+// notes a missing data directory.
 func (c *agentCmd) checkRest(t *terminal) (found validate.Result, err error) {
 	if c.ServiceDir != "" {
 		if _, err = os.ReadDir(c.ServiceDir); err != nil {
@@ -75,6 +76,7 @@ func (c *agentCmd) checkRest(t *terminal) (found validate.Result, err error) {
 		unknown = append(unknown, "environment variable "+name+" is not a setting; if it worked before an upgrade, see the changelog")
 	}
 	found.Warnings = append(unknown, found.Warnings...)
+	found.Notes = append(c.dataNotes(), found.Notes...)
 	return found, err
 }
 

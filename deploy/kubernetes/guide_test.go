@@ -238,7 +238,7 @@ func (o *operator) playMemberOutside() {
 	o.install("--set kind=StatefulSet,replicas=1")
 	o.wantEmpty(1)
 	// It has no seeds, so only the pod's command can bring the two together.
-	outside := exec.CommandContext(o.t.Context(), "hearsay", "agent", "--name=outside", "--secret=secret", "--dns=off")
+	outside := exec.CommandContext(o.t.Context(), "hearsay", "agent", "--name=outside", "--secret=secret", "--data=off", "--dns=off")
 	outside.Dir = o.dir
 	launch.ForTest(o.t, outside)
 	o.run("hearsay info --ready --wait 2m; hearsay kv put mode outside\n" + o.guide("Members outside Kubernetes"))

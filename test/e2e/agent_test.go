@@ -46,6 +46,8 @@ func (p plan) args() []string {
 	args := []string{"agent", "--name", p.name, "--bind", p.bind, "--http", p.web}
 	if p.data != "" {
 		args = append(args, "--data", p.data)
+	} else {
+		args = append(args, launch.WithoutData(context.Background(), cmp.Or(p.program, binary))...)
 	}
 	if p.ring != "" {
 		args = append(args, "--secret", p.ring)

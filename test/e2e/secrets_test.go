@@ -161,7 +161,7 @@ func publicCopy(t *testing.T) string {
 // prints once it is up, or its errors if it exits. The agent is then stopped.
 func startAsPod(t *testing.T, program string, more ...string) string {
 	t.Helper()
-	args := append([]string{"agent", "--name", "a", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"}, more...)
+	args := append([]string{"agent", "--name", "a", "--data", "off", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"}, more...)
 	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), program, args...)
 	cmd.Env = launch.Environ()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: podUser, Gid: podUser, Groups: []uint32{podGroup}}}

@@ -95,6 +95,9 @@ func tryDirectory(dir string) DiskResult {
 		}
 		return DiskResult{api.ProblemDiskFailing, "cannot be written (" + err.Error() + ")"}
 	}
+	if InMemory(dir) {
+		return DiskResult{api.ProblemDataInMemory, "is on a file system in memory"}
+	}
 	largest := int64(0)
 	for _, f := range files {
 		if info, err := f.Info(); err == nil { // the agent may have removed it
@@ -134,6 +137,8 @@ func (r DiskResult) Findings(name string) []api.Finding {
 	switch r.Code {
 	case "":
 		return nil
+	case api.ProblemDataInMemory:
+		remedy = "Move it to a disk, or use --data off."
 	case api.FindingDiskLow:
 		remedy = "Free some space, or the next snapshot may fail."
 	case api.FindingNotTried:

@@ -198,11 +198,13 @@ func versionFindings(names map[string][]string) []api.Finding {
 	}}
 }
 
-// withoutRepeats omits the problem cannot-start of each agent that already has that finding. Both come from the same check.
+// withoutRepeats omits the problems for which a trial of the same agent has a finding. Both come from the same check.
 func withoutRepeats(problems []api.AgentProblem, findings []api.Finding) []api.AgentProblem {
 	return slices.DeleteFunc(slices.Clone(problems), func(p api.AgentProblem) bool {
 		isSame := func(f api.Finding) bool { return f.Code == p.Code && slices.Contains(f.Members, p.Node) }
-		isTried := slices.Contains([]api.ProblemCode{api.FindingCannotStart, api.ProblemEtcdFailing, api.ProblemEtcdSettingsDiffer, api.FindingEtcdURLUnusable}, p.Code)
+		isTried := slices.Contains([]api.ProblemCode{
+			api.FindingCannotStart, api.ProblemDataInMemory, api.ProblemEtcdFailing, api.ProblemEtcdSettingsDiffer, api.FindingEtcdURLUnusable,
+		}, p.Code)
 		return isTried && slices.ContainsFunc(findings, isSame)
 	})
 }

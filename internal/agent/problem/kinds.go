@@ -76,6 +76,7 @@ var Kinds = []Kind{
 	{Code: api.ProblemDatacenterMismatch, Severity: warning, patience: startup, common: true, rule: datacenterMismatch},
 	{Code: api.ProblemMemoryLow, Severity: warning, patience: brief, ofLoad: true, rule: memoryLow},
 	{Code: api.FindingDiskLow, Severity: warning, patience: brief, rule: compactionFailing},
+	{Code: api.ProblemDataInMemory, Severity: warning, rule: func(s *Sight) finding { return finding{cause: s.DataInMemory} }},
 	{Code: api.ProblemConnectionsExhausted, Severity: warning, patience: risingFor, rule: connectionsExhausted},
 	{Code: api.ProblemDNSUnavailable, Severity: warning, patience: brief, rule: func(s *Sight) finding { return finding{cause: s.DNSFailure} }},
 	{Code: api.FindingCannotStart, Severity: warning, patience: brief, rule: cannotStart},

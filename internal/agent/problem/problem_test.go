@@ -75,6 +75,7 @@ var faults = map[api.ProblemCode]struct {
 	api.ProblemLogHung:         {"sync x hangs", func(s *Sight) { s.Busy.Log = stuck }},
 	api.ProblemFilesHung:       {"sync x hangs", func(s *Sight) { s.Busy.Files = stuck }},
 	api.ProblemDiskFailing:     {"no space; left\ufffd[2J", func(s *Sight) { s.DiskFailure = "no space\nleft\x1b[2J" }},
+	api.ProblemDataInMemory:    {"in memory", func(s *Sight) { s.DataInMemory = "/run/x is in memory" }},
 	api.ProblemServiceFiles:    {"not accepted", func(s *Sight) { s.FilesFailure = "not accepted" }},
 	api.ProblemTokenInvalid:    {"revoked", func(s *Sight) { s.TokenFailure = "revoked" }},
 	api.ProblemAuditLogFailing: {"no space", func(s *Sight) { s.AuditFailure = "no space" }},

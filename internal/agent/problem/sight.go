@@ -59,6 +59,7 @@ type Sight struct {
 	TLSFailure                string // why the files for TLS were not loaded
 	TLSFlaw                   string // what is wrong with the TLS files that are in use
 	CompactionFailure         string // why the last snapshot was not written
+	DataInMemory              string // why the data directory does not outlast a restart of the host
 	DNSFailure                string // why DNS is not served
 	StartFailure              string // why the next start would fail
 	KeyFailure                string // why the ring keys cannot be changed

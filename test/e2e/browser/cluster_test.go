@@ -35,7 +35,7 @@ func cluster(t *testing.T) []*agent {
 	for i := range agents {
 		a := &agent{name: fmt.Sprintf("n%d", i+1)}
 		a.args = []string{
-			binary, "agent", "--name", a.name, "--network", "local", "--secret", filepath.Join(dir, "secret"), "--dns", "off",
+			binary, "agent", "--name", a.name, "--network", "local", "--secret", filepath.Join(dir, "secret"), "--data", "off", "--dns", "off",
 			"--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--zone", []string{"east", "north", "west"}[i%3],
 		}
 		if seed != "" {

@@ -14,7 +14,8 @@ func TestThePageNamesAnotherAgentsProblemAndItsOwnSilence(t *testing.T) {
 	run(t, dir, binary, "init", "--dir", "secret")
 	start := func(name string, more ...string) *agent {
 		a := &agent{name: name, args: append([]string{
-			binary, "agent", "--name", name, "--secret", filepath.Join(dir, "secret"), "--dns", "off", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0",
+			binary, "agent", "--name", name, "--secret", filepath.Join(dir, "secret"), "--data", "off", "--dns", "off",
+			"--bind", "127.0.0.1:0", "--http", "127.0.0.1:0",
 		}, more...)}
 		a.start(t)
 		return a

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -84,7 +85,8 @@ func (a *agent) start() {
 		a.t.Fatal(err)
 	}
 	path = cmp.Or(a.program, path)
-	args := append([]string{"agent", "--name", a.name, "--network", "local"}, a.args...)
+	// Of two values for a flag, the later one counts.
+	args := slices.Concat([]string{"agent", "--name", a.name, "--network", "local"}, launch.WithoutData(context.Background(), path), a.args)
 	cmd := exec.Command(path, args...)
 	if a.host != nil {
 		cmd = a.host.Command(context.Background(), path, args...)

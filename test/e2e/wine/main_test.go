@@ -162,7 +162,7 @@ const linuxHTTP = "--http=127.0.0.1:8502"
 
 func startLinux(t *testing.T, flags ...string) {
 	t.Helper()
-	start(t, append([]string{linux, "agent", "--name=linux", "--bind=127.0.0.1:7948", linuxHTTP, "--dns=off"}, flags...)...)
+	start(t, append([]string{linux, "agent", "--name=linux", "--data=off", "--bind=127.0.0.1:7948", linuxHTTP, "--dns=off"}, flags...)...)
 }
 
 // documented returns the lines of the first block of code below a heading.

@@ -30,7 +30,7 @@ export function clusterPage({ root, cluster, signal }) {
 	const tiles = h("section", { class: "tiles", "aria-label": "The cluster in numbers" });
 	const canvas = h("canvas", { role: "img" });
 	const tip = h("div", { class: "tip", hidden: true });
-	const alone = h("p", { class: "empty", hidden: true }, "This agent is the only member. Start another agent with the same ring key, as in ", h("code", {}, "hearsay agent --secret DIR --join HOST:7946"), ". If this agent runs with --dev, give --dev instead of --secret.");
+	const alone = h("p", { class: "empty", hidden: true }, "This agent is the only member. Start another agent with the same ring key, as in ", h("code", {}, "hearsay agent --secret DIR --data DIR --join HOST:7946"), ". If this agent runs with --dev, give --dev instead of --secret.");
 	const caption = h("figcaption");
 	const troubles = h("ul", { class: "rows troubles" });
 	const fine = h("p", { class: "quiet" });
