@@ -8,13 +8,24 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 )
 
-func (a *Agent) sayGoodbye() {
+// sayGoodbye leaves for a stop. It fails only if data is lost: that on the disk is sent after the next start.
+func (a *Agent) sayGoodbye() error {
 	ctx, cancel := context.WithTimeout(context.Background(), a.cfg.LeaveTimeout)
 	defer cancel()
 	report, err := a.leave(ctx)
 	a.logLeft(ctx, report, err)
+	if errors.Is(err, hearsay.ErrUndelivered) {
+		return err
+	}
+	return nil
+}
+
+// AwaitOtherCopy lets the HTTP interface refuse a leave that would abandon data; see [door.AwaitOtherCopy].
+func (s surface) AwaitOtherCopy(ctx context.Context) (resume func(), err error) {
+	return door.AwaitOtherCopy(ctx, s.node)
 }
 
 // withdrawAfter is how long the services of a stopping agent stay in discovery while its goodbye waits for unsent data.

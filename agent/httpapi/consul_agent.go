@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"net/http"
 	"os"
@@ -187,18 +186,6 @@ func (h *consulAgent) reload(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	return nil
-}
-
-// leaveCluster makes a graceful leave, which goes on even if the client disconnects.
-func (b *backend) leaveCluster(w http.ResponseWriter, r *http.Request) (api.LeaveReport, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), leaveTimeout)
-	defer cancel()
-	report, err := b.agent.Leave(ctx)
-	if errors.Is(err, hearsay.ErrUndelivered) {
-		addProblem(w, err.Error())
-		return report, nil
-	}
-	return report, err
 }
 
 // logLevels are the levels by Consul's names.

@@ -71,7 +71,7 @@ func (s *Server) consulEndpoints() []endpoint {
 		{"GET", v1 + "agent/host", agentHost, operatorRead, diagnosis, "The host of the agent", "", nil, map[string]any{}},
 		{"GET", v1 + "agent/monitor", agent.monitor, agentRead, diagnosis, "The log as it is written", "loglevel logjson", nil, nil},
 		{"PUT", v1 + "agent/join/{address}", agent.join, agentWrite, ownState, "Join the cluster of another node", "", nil, nil},
-		{"PUT", v1 + "agent/leave", agent.leave, agentWrite, ownState, "Leave the cluster and stop the agent", "", nil, nil},
+		{"PUT", v1 + "agent/leave", agent.leave, agentWrite, ownState, "Leave the cluster and stop the agent", "force", nil, nil},
 		{"PUT", v1 + "agent/reload", agent.reload, agentWrite, ownState, "Reload the settings", "", nil, nil},
 		{"PUT", v1 + "agent/force-leave/{node}", agent.forceLeave, operatorWrite, ownState, "Mark a dead member as left", "prune", nil, nil},
 

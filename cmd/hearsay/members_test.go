@@ -69,7 +69,7 @@ func TestATimeoutNamesItsFlag(t *testing.T) {
 	})
 	for command, want := range map[string]string{
 		"members": "hearsay: no answer in time: --timeout is 1ms\n",
-		"leave":   "hearsay: no answer in time: --timeout is 1ms; if the agent got the request, it still leaves\n",
+		"leave":   "hearsay: no answer in time: --timeout is 1ms; if the agent got the request, it may still leave\n",
 	} {
 		if code, _, stderr := runAt(t, silent, command, "--timeout", "1ms"); code != exitFailed || stderr != want {
 			t.Errorf("%s: code %d, %q", command, code, stderr)

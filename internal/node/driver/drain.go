@@ -63,11 +63,7 @@ func (s *drainer) step(l *Loop) *leaving {
 	isOnDisk := l.diskWorks != nil && l.diskWorks()
 	writes := unshared && !isOnDisk
 	if (writes || messages) && peers.canTakeData() && time.Now().Before(s.goodbyeAt) {
-		l.Step(core.PrepareLeave{}) // it asks for digests, which also show that members are still running
-		if writes && !time.Now().Before(s.nextAsk) {
-			s.nextAsk = time.Now().Add(leaveGrace)
-			l.Step(&core.Confirm{Last: true})
-		}
+		s.ask(l, writes)
 		return nil
 	}
 	messages = messages || l.underway.undeliverableAt > s.began
@@ -78,10 +74,16 @@ func (s *drainer) step(l *Loop) *leaving {
 	if othersMayRun && (messages || l.Machine.BroadcastsUnderWay(l.Now())) {
 		l.log.Warn("leaving while messages are under way")
 	}
-	if !peers.outliveNode() { // most likely nobody will miss the data
-		return l.leave(peers.areStopping(), nil)
+	return l.leave(peers.areStopping(), peers.lossOf(writes, messages))
+}
+
+// ask asks the members whether they have the last messages, and also the last writes if those are in doubt.
+func (s *drainer) ask(l *Loop, writes bool) {
+	l.Step(core.PrepareLeave{}) // it asks for digests, which also show that members are still running
+	if writes && !time.Now().Before(s.nextAsk) {
+		s.nextAsk = time.Now().Add(leaveGrace)
+		l.Step(&core.Confirm{Last: true})
 	}
-	return l.leave(peers.areStopping(), lossOf(writes, messages))
 }
 
 // contactWait is how long a leaving node waits for the answer to a join that it has sent.
@@ -96,7 +98,11 @@ func (s *drainer) awaitsContact(l *Loop) bool {
 	return l.Now().Sub(s.began) < contactWait && time.Now().Before(s.goodbyeAt)
 }
 
-func lossOf(writes, messages bool) error {
+// lossOf returns the error for writes and messages of which this node holds the only copy, unless nobody will miss them.
+// A member that has crashed would get the writes after its restart, but not the messages.
+func (c peerCount) lossOf(writes, messages bool) error {
+	writes = writes && (c.outliveNode() || c.crashed > 0)
+	messages = messages && c.outliveNode()
 	switch {
 	case writes && messages:
 		return fmt.Errorf("KV writes and messages: %w", ErrUndelivered)
@@ -125,6 +131,7 @@ type peerCount struct {
 	responsive  int // live members that have not been silent for stopSilence
 	left        int // within the last seconds before Leave was called, or since then
 	unreachable int // members that may be running behind a partition, or that have died since Leave was called
+	crashed     int // the other dead members, unless a new member has taken their names
 }
 
 func (l *Loop) countPeers(began core.Time) (c peerCount) {
@@ -140,6 +147,8 @@ func (l *Loop) countPeers(began core.Time) (c peerCount) {
 			c.left++
 		case v.Claim.State == member.Dead && (v.Standing == member.Silent || v.Since >= began):
 			c.unreachable++
+		case v.Claim.State == member.Dead && v.Standing == member.Ended:
+			c.crashed++
 		}
 	}
 	// A node that waits for its cluster is cut off from it. If its seeds do not exist, it is more likely the first node.

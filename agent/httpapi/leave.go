@@ -1,0 +1,51 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/client/api"
+)
+
+// copyAwaiter is an [Agent] that can tell before a leave whether it would abandon data.
+type copyAwaiter interface {
+	AwaitOtherCopy(ctx context.Context) (resume func(), err error)
+}
+
+// leaveCluster makes a graceful leave, which goes on even if the client disconnects. Unlike a stop, it removes the host
+// for good, and its disk with it. So without ?force, it is refused while the agent holds the only copy of some data.
+func (b *backend) leaveCluster(w http.ResponseWriter, r *http.Request) (api.LeaveReport, error) {
+	force, err := flagOf(r.URL.Query(), "force")
+	if err != nil {
+		return api.LeaveReport{}, err
+	}
+	lasting := context.WithoutCancel(r.Context())
+	if agent, can := b.agent.(copyAwaiter); can && !force {
+		resume, err := awaitOtherCopy(lasting, agent)
+		if err != nil {
+			return api.LeaveReport{}, err
+		}
+		defer resume()
+	}
+	ctx, cancel := context.WithTimeout(lasting, leaveTimeout)
+	defer cancel()
+	report, err := b.agent.Leave(ctx)
+	if errors.Is(err, hearsay.ErrUndelivered) {
+		addProblem(w, err.Error())
+		return report, nil
+	}
+	return report, err
+}
+
+func awaitOtherCopy(ctx context.Context, agent copyAwaiter) (resume func(), err error) {
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	defer cancel()
+	resume, err = agent.AwaitOtherCopy(ctx)
+	if errors.Is(err, hearsay.ErrUndelivered) {
+		return nil, refuse(http.StatusConflict, api.ReasonOnlyCopy, err.Error()+
+			"; the agent keeps running: repeat the leave when it reaches another member, or abandon the data with hearsay leave --force")
+	}
+	return resume, err
+}
