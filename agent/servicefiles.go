@@ -172,7 +172,7 @@ func (f *serviceFiles) readFile(path string) serviceFile {
 	if before := f.read[path]; sum == before.sum {
 		return before
 	}
-	file, warnings := servicedir.Parse(path, content, f.strict)
+	file, warnings := servicedir.Parse(path, content)
 	for _, w := range warnings {
 		f.log.Warn("problem in a definition of services", "file", path, "warning", w)
 	}

@@ -279,7 +279,7 @@ func TestWhatIsDoubtfulHasAWarningWithItsLine(t *testing.T) {
 		`"check": {"http": "a:1/up", "interval": "1m"}`:                  "the check is critical",
 		`"check": {"id": "serfHealth", "ttl": "1m"}`:                     "the check is critical",
 		`"check": {"http": "http://a/", "tcp": "a:1", "interval": "1m"}`: "only http counts",
-		`"checks": [{"id": "x", "ttl": "1m"}, {"id": "x", "ttl": "2m"}]`: "the check in line 2 has the same ID",
+		`"checks": [{"id": "x", "ttl": "1m"}, {"id": "x", "ttl": "2m"}]`: "a later check has the same ID",
 	} {
 		f, err := Read("a.json", []byte("{\"service\":\n{\"name\": \"a\", "+fields+"}}"))
 		if got := fmt.Sprint(f.Warnings); err != nil || !strings.HasPrefix(got, "[line 2, ") || !strings.Contains(got, want) {

@@ -14,9 +14,8 @@ import (
 )
 
 // An unknown key is only a warning, since it may be one of a newer Consul. But if it hides a check, the service would
-// pass unchecked. So in a file, a check that is always critical stands in for the hidden check of a service.
-//
-// A strict reader also adds a stand-in for a check of the node, refuses such a request, and recognizes a check under any key.
+// pass unchecked. So such a request is refused, and in a file, a check that is always critical stands in for the hidden one.
+// The stand-in for a check of the node takes all its services out, as that check would if it failed.
 //
 // A misspelled key is not read as if it were correct, and neither is a file name such as WEB.JSON. Consul accepts
 // neither, and during a migration both programs must find the same definitions in one directory. Services that ran
@@ -26,7 +25,8 @@ import (
 func misspeltChecks(o *object) (found []field) {
 	for _, f := range o.rest() {
 		near := typo.Near(plain(f.name), "check") || typo.Near(plain(f.name), "checks")
-		hides := near || (o.r.strict && looksLikeCheck(f.value))
+		isFreeText := plain(f.name) == "nodemeta" // a setting of Consul, whose keys the operator chooses
+		hides := near || (looksLikeCheck(f.value) && !isFreeText)
 		if hides && f.counts() {
 			found = append(found, f)
 		}
@@ -47,14 +47,10 @@ func looksLikeCheck(v value) bool {
 	})
 }
 
-// reportHidden warns of the keys of a request that seem to hide a check. A strict reader fails.
-func (r *reader) reportHidden(keys []field) {
-	report := r.warn
-	if r.strict {
-		report = r.fail
-	}
+// refuseHidden refuses a request for its keys that seem to hide a check.
+func (r *reader) refuseHidden(keys []field) {
 	for _, key := range keys {
-		report(key.at, "the unknown key %q seems to hide a check, which has no effect", key.name)
+		r.fail(key.at, "the unknown key %q seems to hide a check, which would have no effect", key.name)
 	}
 }
 
@@ -74,8 +70,8 @@ func (r *fileReader) addStandIns(key field) {
 	if key.value.kind == isList {
 		checks = key.value.list
 	}
-	var quiet reader                       // an unknown key causes no errors
-	done := map[string]bool{"": !r.strict} // a stand-in for the node takes all its services out
+	var quiet reader // an unknown key causes no errors
+	done := make(map[string]bool)
 	for _, v := range checks {
 		if id := quiet.object(key.name, v).text("serviceid"); v.kind == isObject && !done[id] {
 			done[id] = true

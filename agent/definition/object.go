@@ -19,7 +19,6 @@ type reader struct {
 	warnings []Warning
 	ignored  []field // see ignored.go
 	isFile   bool    // the text is a file, and not a request of a program
-	strict   bool    // see misspelt.go
 }
 
 // Warning is something in a text that has no effect, or perhaps not the intended one.

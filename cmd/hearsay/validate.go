@@ -68,7 +68,7 @@ func (c *agentCmd) checkRest(t *terminal) (found validate.Result, err error) {
 		if _, err = os.ReadDir(c.ServiceDir); err != nil {
 			err = fmt.Errorf("service-dir: %w", err)
 		} else {
-			found, err = validate.Definitions([]string{c.ServiceDir}, c.CheckCommands, c.StrictChecks)
+			found, err = validate.Definitions([]string{c.ServiceDir}, c.CheckCommands)
 		}
 	}
 	var unknown []string
@@ -85,7 +85,7 @@ func (c *validateCmd) Run(t *terminal) error {
 	var err error
 	what := ""
 	if len(c.Paths) > 0 {
-		found, err = validate.Definitions(c.Paths, true, c.StrictChecks)
+		found, err = validate.Definitions(c.Paths, true)
 	} else {
 		found, err = c.checkRest(t)
 		what, err = "settings, ", errors.Join(c.check(), err)

@@ -10,14 +10,11 @@ import (
 )
 
 // Of two checks with one ID the later counts, as in Consul. If the earlier belongs to another service, that service
-// passes unchecked. So in a strict plan its check runs under the ID "CHECK@SERVICE". So does one whose ID a
+// passes unchecked. So its check runs under the ID "CHECK@SERVICE". So does one whose ID a
 // registration over an API has taken.
 
 // merge is [definition.Merge] with those IDs. It does not change the files.
 func (p *planner) merge(files []*definition.File) *definition.Set {
-	if !p.Strict {
-		return definition.Merge(files)
-	}
 	files, checks := copyChecks(files)
 	owners := make(map[string]string) // the service that gets each ID
 	for _, k := range checks {

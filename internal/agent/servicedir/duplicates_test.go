@@ -19,8 +19,6 @@ func TestTwoServicesKeepTheirChecksWithOneID(t *testing.T) {
 	const both = "db:0[up@db] web:0[up]"
 	h := newHost(t)
 	h.edit("db.hcl", checkedBy("db", "up", probe), true, "db:0[up]")
-	h.edit("web.hcl", checkedBy("web", "up", probe), true, "db:0[] web:0[up]") // as in Consul
-	h.strict = true
 	h.edit("web.hcl", checkedBy("web", "up", probe), true, both)
 	for _, file := range []string{"db.hcl", "web.hcl"} {
 		valid := h.files[file]
@@ -47,25 +45,23 @@ func TestWhichCheckWithADuplicateIDIsKept(t *testing.T) {
 		{checkedBy("db", long, probe), checkedBy("web", long, probe), "db:0[_duplicate_id] web:0[" + long + "]"},
 	} {
 		h := newHost(t)
-		h.strict = true
 		h.files["a.hcl"] = c.first
 		h.edit("b.hcl", c.second, true, c.want)
 	}
 }
 
-func TestAFileTakesNoCheckFromARegistrationWithStrictChecks(t *testing.T) {
+func TestAFileTakesNoCheckFromARegistration(t *testing.T) {
 	h := newHost(t)
-	h.strict = true
 	h.register("db", services.Definition{ID: "up", TTL: time.Hour})
 	h.edit("web.hcl", web+checkWeb, true, "db:0[up] web:0[up@web]")
 }
 
 // The agent plans with the same parsed files again.
 func TestEachPlanWarnsOfADuplicateID(t *testing.T) {
-	a, _ := Parse("a.hcl", []byte(checkedBy("db", "up", probe)), true)
-	b, _ := Parse("b.hcl", []byte(checkedBy("web", "up", probe)), true)
+	a, _ := Parse("a.hcl", []byte(checkedBy("db", "up", probe)))
+	b, _ := Parse("b.hcl", []byte(checkedBy("web", "up", probe)))
 	for range 2 {
-		warnings := Plan([]File{a, b}, services.Declared{}, nil, true).Set.Replaced
+		warnings := Plan([]File{a, b}, services.Declared{}, nil, false).Set.Replaced
 		if len(warnings) != 1 || !strings.HasPrefix(warnings[0].Error(), "a.hcl: line 1") {
 			t.Errorf("the warnings are %v", warnings)
 		}

@@ -58,7 +58,7 @@ func (h *host) pass(d time.Duration) {
 func (h *host) load() error {
 	var files []File
 	for _, path := range slices.Sorted(maps.Keys(h.files)) {
-		f, _ := Parse(path, []byte(h.files[path]), h.strict)
+		f, _ := Parse(path, []byte(h.files[path]))
 		files = append(files, f)
 	}
 	r := Apply(h.m, files, nil, h.strict)

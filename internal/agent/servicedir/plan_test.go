@@ -84,7 +84,7 @@ func TestEachRegistrationGetsTheChecksOfFiles(t *testing.T) {
 	h.want("db:0[] web:0[]")
 }
 
-func TestRegistrationsAreHeldOnlyIfTheFilesWereNeverValid(t *testing.T) {
+func TestANewRegistrationWithoutACheckIsHeldWhileAFileIsBroken(t *testing.T) {
 	h := newHost(t)
 	h.edit("up.hcl", "{", false, "")
 	for _, id := range []string{"db", "web", "web"} {
@@ -96,7 +96,7 @@ func TestRegistrationsAreHeldOnlyIfTheFilesWereNeverValid(t *testing.T) {
 	h.edit("up.hcl", "", true, "db:0[own] web:0[]")
 	h.edit("up.hcl", "{", false, "db:0[own] web:0[]")
 	h.register("api")
-	h.want("api:0[] db:0[own] web:0[]")
+	h.want("api:0[_unread_file] db:0[own] web:0[]")
 }
 
 func TestACheckIsReplacedBesideOneThatWaitsForItsService(t *testing.T) {
@@ -143,8 +143,7 @@ func TestAMisspeltKeyKeepsItsServiceFromPassing(t *testing.T) {
 		h.edit("web.json", `{"service": {"name": "web", "`+key+`": {"ttl": "1h"}}}`, true, held)
 		h.edit("web.json", `{"service": {"name": "web"}, "`+key+`": [{"service_id": "web"}, {"ServiceID": "web"}]}`, true, held)
 	}
-	h.edit("web.json", web+`chek { name = "disk" }`, true, "db:0[] web:0[]")
-	h.edit("web.json", web+`chek { service_id = "absent" }`, true, "db:0[] web:0[]")
+	h.edit("web.json", web+`chek { service_id = "absent" }`, false, "db:0[] web:0[_unread_file]")
 	for _, harmless := range []string{`"cheks": []`, `"checked": true`, `"chef": 1`, `"#check": {"ttl": "1h"}`, `"check": {"//": "later"}`, `"check": {}`} {
 		h.edit("web.json", `{"service": {"name": "web", `+harmless+`}}`, true, "db:0[] web:0[]")
 	}
@@ -217,11 +216,11 @@ func TestStrictChecksHoldEachNewServiceDuringAMistake(t *testing.T) {
 	}
 }
 
-func TestStrictChecksCountACheckUnderAnyUnknownKeyAsFailed(t *testing.T) {
+func TestACheckUnderAnyUnknownKeyCountsAsFailed(t *testing.T) {
 	h := newHost(t)
-	h.strict = true
 	h.edit("web.hcl", web+`chek { name = "disk" }`, true, "web:0[_misspelt_key]")
 	h.edit("web.hcl", `service { name = "web", health_check { `+probe+` } }`, true, "web:0[_misspelt_key]")
+	h.edit("web.hcl", web+`node_meta { ttl = "1h" }`, true, "web:0[]")
 	h.edit("web.hcl", web+`ports { http = 8500 }`, true, "web:0[]")
 }
 

@@ -14,8 +14,6 @@ type Declared struct {
 	Hold *Hold
 	// Strict is set if such a service is held with checks, too.
 	Strict bool
-	// NeverValid is set if the agent started without saved services, and the files have had a mistake ever since.
-	NeverValid bool
 }
 
 // Declaration is what the files say about one service ID. If they do not define the service, it gets the
@@ -53,7 +51,7 @@ func (h *Hold) Check(serviceID string) Definition {
 }
 
 // Declared returns what is in force of the files, and which services are registered over an API. All of it is
-// saved, except for Hold, Strict and NeverValid.
+// saved, except for Hold and Strict.
 func (o *own) Declared() Declared {
 	all := make(map[string]Declaration, len(o.registry.entries))
 	for id, s := range o.registry.standing { //purity:ok fills a map
@@ -66,7 +64,7 @@ func (o *own) Declared() Declared {
 	for id, e := range o.registry.entries { //purity:ok fills a map
 		all[id] = e.declaration()
 	}
-	return Declared{ByID: all, Hold: o.hold, Strict: o.strict, NeverValid: !o.wasValid}
+	return Declared{ByID: all, Hold: o.hold, Strict: o.strict}
 }
 
 func (e *entry) declaration() Declaration {
@@ -88,7 +86,7 @@ func (e *entry) declaration() Declaration {
 // Declare replaces all that came from files. It takes one step, so no reader sees a service without its checks.
 // It returns [ErrFull] for the ID of each service that does not fit, and that therefore stays as it was.
 func (o *own) Declare(next Declared) (refused map[string]error) {
-	o.hold, o.wasValid = next.Hold, !next.NeverValid
+	o.hold = next.Hold
 	o.strict = next.Strict
 	refused = make(map[string]error)
 	declare := func(id string) {

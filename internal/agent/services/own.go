@@ -17,10 +17,9 @@ type own struct {
 	results   *results
 	aliases   *aliases
 
-	serial   uint64 // of the last [Run]
-	hold     *Hold  // see [Declared]
-	strict   bool   // the same
-	wasValid bool   // the opposite of [Declared.NeverValid]
+	serial uint64 // of the last [Run]
+	hold   *Hold  // see [Declared]
+	strict bool   // the same
 }
 
 // OwnService is a service of this node.

@@ -177,9 +177,6 @@ func (o *own) restore(r *savedRecord) {
 	o.publisher.publish(e)
 	id := e.service.ID
 	o.setStanding(id, standing{Checks: e.declaration().standingChecks()})
-	if id != "" && e.checks[HoldID(id)] == nil {
-		o.wasValid = true
-	}
 }
 
 // restoreCheck returns a saved check. Its result counts only while it is younger than its TTL or

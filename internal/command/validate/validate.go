@@ -18,36 +18,32 @@ import (
 type Result struct {
 	Services, Checks int
 	Warnings         []string // each with its file and line
-	// Notes name the files that are not read. They may belong to other programs, so only strict-checks makes them Warnings.
+	// Notes name the files that are not read. They may belong to other programs, so they are no Warnings.
 	Notes []string
 }
 
 // Definitions reads files, and those in directories, as one agent would. The error has a line for
-// each mistake. commands says whether checks may run commands, and strict is the setting strict-checks.
-func Definitions(paths []string, commands, strict bool) (Result, error) {
+// each mistake. commands says whether checks may run commands.
+func Definitions(paths []string, commands bool) (Result, error) {
 	var r Result
 	var errs []error
 	var files []servicedir.File
-	skipped := &r.Notes
-	if strict {
-		skipped = &r.Warnings
-	}
 	for _, path := range paths {
 		inside := []string{path}
 		if info, err := os.Stat(path); err == nil && info.IsDir() {
 			inside, _, err = definition.List(path)
 			errs = append(errs, err)
-			*skipped = append(*skipped, servicedir.Skipped(path)...)
+			r.Notes = append(r.Notes, servicedir.Skipped(path)...)
 		}
 		for _, path := range inside {
-			files = append(files, r.read(path, strict))
+			files = append(files, r.read(path))
 		}
 	}
 	empty, err := services.New(time.Now(), services.Config{})
 	if err != nil {
 		return r, err
 	}
-	plan := servicedir.Apply(empty, files, nil, strict)
+	plan := servicedir.Apply(empty, files, nil, false)
 	allRead := errors.Join(errs...) == nil && !slices.ContainsFunc(files, func(f servicedir.File) bool { return f.Err != nil })
 	for _, m := range plan.Mistakes {
 		switch d := m.Stray; {
@@ -61,12 +57,12 @@ func Definitions(paths []string, commands, strict bool) (Result, error) {
 	return r, errors.Join(errs...)
 }
 
-func (r *Result) read(path string, strict bool) servicedir.File {
+func (r *Result) read(path string) servicedir.File {
 	content, err := definition.Content(path)
 	if err != nil {
 		return servicedir.File{Path: path, Err: err}
 	}
-	file, warnings := servicedir.Parse(path, content, strict)
+	file, warnings := servicedir.Parse(path, content)
 	for _, w := range warnings {
 		r.Warnings = append(r.Warnings, path+": "+w.String())
 	}
