@@ -200,6 +200,7 @@ func TestDNSPrefersTheZoneWithAndWithoutADatacenter(t *testing.T) {
 		}
 		answers(sites["b"], "web.service", "0 1 2")
 		answers(sites[""], "web.service", "0 1 2")
+		sites["a"].write("POST", "/v1/query", `{"Name": "web", "Service": {"Service": "web"}}`, "200 ")
 		answers(sites["a"], "web.query", "0 1 2")
 		answers(sites["a"], "web.service", "0")
 		if dc != "" {

@@ -16,7 +16,7 @@ func TestEveryPartOfANameMatchesInAnyCase(t *testing.T) {
 	node := nodeOf(t)
 	s, c := serverOn(t, node, func(cfg *Config) {
 		cfg.Domain, cfg.Other = "Consul", "Example.Org"
-		cfg.Queries = storedquery.New(storedquery.Config{Node: node, Catalog: cfg.Catalog, Logger: discard})
+		cfg.Queries = storedquery.New(storedquery.Config{Node: node, Catalog: cfg.Catalog, Logger: discard, Fallback: true})
 	})
 	for _, instance := range []catalog.External{
 		{

@@ -18,6 +18,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -57,6 +58,7 @@ func serverOn(t testing.TB, node *hearsay.Node, set func(*Config)) (*Server, *ca
 	}
 	t.Cleanup(func() { c.Close() })
 	of := Config{Catalog: c.Reader, Name: "n.1", Logger: discard}
+	of.Queries = storedquery.New(storedquery.Config{Node: node, Catalog: c.Reader, Logger: discard, Fallback: true})
 	if set != nil {
 		set(&of)
 	}

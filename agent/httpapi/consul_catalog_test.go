@@ -37,7 +37,7 @@ func withCatalog(t *testing.T, name string, seeds ...string) (*catalog.Catalog, 
 			t.Fatal(err)
 		}
 		t.Cleanup(c.Close)
-		cfg.Catalog, cfg.Keys = c, oneKey{}
+		cfg.Catalog, cfg.Keys, cfg.Queries = c, oneKey{}, withFallback(node, c)
 	}, seeds...)
 	return c, addr
 }

@@ -18,8 +18,8 @@ import (
 // consulQueries serves prepared queries.
 type consulQueries struct{ *backend }
 
-// execute answers a prepared query. If no stored one has or had it, the name of a service works as a query,
-// which returns the passing instances, nearest first.
+// execute answers a prepared query. Without strict-queries, a name that no query has or had stands for its service,
+// and returns the passing instances, nearest first.
 func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 	if err := h.catalogue.ready(); err != nil {
 		return err

@@ -1,6 +1,17 @@
 package httpapi
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
+)
+
+// withFallback returns the queries of an agent without strict-queries, where each service can be executed as a query.
+func withFallback(node *hearsay.Node, c *catalog.Catalog) *storedquery.Store {
+	return storedquery.New(storedquery.Config{Node: node, Catalog: c.Reader, Logger: discard, Fallback: true})
+}
 
 func TestAQueryLosesNoConditionSilently(t *testing.T) {
 	_, addr := offering(t)

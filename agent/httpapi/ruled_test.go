@@ -56,6 +56,7 @@ func ruledAgent(t *testing.T, name, mode string, set func(*Config), seeds ...str
 	}
 	_, cfg.Log = logtail.New(discard.Handler())
 	cfg.Catalog, cfg.Keys, cfg.Tokens, cfg.Audit = a.catalog, oneKey{}, a.store, audit.To(slog.NewJSONHandler(&a.audit, nil))
+	cfg.Queries = withFallback(a.node, a.catalog)
 	if set != nil {
 		set(&cfg)
 	}

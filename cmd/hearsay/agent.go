@@ -102,6 +102,7 @@ func (c *agentCmd) config() (agent.Config, error) {
 	cfg.NodeMeta = c.NodeMeta                                   // a value may have spaces
 	cfg.CheckUpdateInterval = cmp.Or(c.CheckUpdateInterval, -1) // 0 would be the default
 	cfg.DNSNoTruncate = !c.DNSTruncate
+	cfg.QueryFallback = !c.StrictQueries
 	var errBind, errAdvertise error
 	cfg.Bind, errBind = expandAddress("bind", c.Bind)
 	cfg.Advertise, errAdvertise = expandAddress("advertise", c.Advertise)

@@ -26,8 +26,8 @@ type Config struct {
 	Logger  *slog.Logger
 	// Federation has the other datacenters. If it is nil, there is only the default one.
 	Federation *federation.Federation
-	// Strict keeps the name of a service from working as a query.
-	Strict bool
+	// Fallback lets the name of a service work as a query; see [Store.IsService].
+	Fallback bool
 }
 
 // Store has the queries of a cluster, each as one record under its ID. It is safe for concurrent use.
@@ -117,7 +117,7 @@ func (s *Store) Wait(ctx context.Context, seen uint64) { s.queries.Wait(ctx, see
 // IsService reports whether the service with a name answers in the place of a query. It does not if a
 // query has or had the name: the service may have instances that the query left out, such as replicas.
 func (s *Store) IsService(name string) bool {
-	return !s.cfg.Strict && s.current().find(name) == nil && !s.former.has(name)
+	return s.cfg.Fallback && s.current().find(name) == nil && !s.former.has(name)
 }
 
 // Resolve returns the query that answers a name or ID, with its template filled in. Errors:

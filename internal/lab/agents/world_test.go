@@ -166,6 +166,7 @@ func (w *world) begin() {
 		w.do(step{"put", h.place, h.place, 0})
 	}
 	for _, h := range slices.CompactFunc(slices.Clone(w.hosts), func(a, b *host) bool { return a.dc == b.dc }) {
+		h.call("POST", "/v1/query", management, `{"Name":"web","Service":{"Service":"web"}}`)
 		h.call("POST", "/v1/query", management, `{"Name":"any-db","Service":{"Service":"db","Failover":{"NearestN":1}}}`)
 	}
 	time.Sleep(grace)
