@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
 const (
@@ -29,7 +30,7 @@ func (r *Runner) askHTTP(ctx context.Context, d *catalog.Definition) result {
 	if err != nil {
 		return critical("HTTP %s: %v", method, withoutURL(err))
 	}
-	target := req.URL.Redacted() // the output goes to all members
+	target := plaintext.PublicURL(d.HTTP) // the output goes to all members
 	req.Header.Set("User-Agent", userAgent)
 	req.Header.Set("Accept", "text/plain, text/*, */*")
 	for name, values := range d.Header {
@@ -62,7 +63,7 @@ func (r *Runner) askHTTP(ctx context.Context, d *catalog.Definition) result {
 	return out
 }
 
-// withoutURL returns the cause of an error that repeats a URL, which may hold a password.
+// withoutURL returns the cause of an error that repeats a URL, which may hold a secret.
 func withoutURL(err error) error {
 	if failed, is := errors.AsType[*url.Error](err); is {
 		return failed.Err

@@ -3,12 +3,12 @@ package shapes
 
 import (
 	"net/netip"
-	"net/url"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
+	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
 // List returns an empty list for nil, since clients distinguish that from null.
@@ -129,10 +129,10 @@ func OwnCheck(c *catalog.OwnCheck) api.AgentCheck {
 	}
 }
 
-// Definition converts the definition of a check, without its headers, its body and the password in its URL.
+// Definition converts the definition of a check, without its headers, its body, and the password and the query of its URL.
 func Definition(d *catalog.Definition) api.CheckDefinition {
 	return api.CheckDefinition{
-		HTTP: withoutPassword(d.HTTP), Method: d.Method, TCP: d.TCP, UDP: d.UDP, GRPC: d.GRPC,
+		HTTP: plaintext.PublicURL(d.HTTP), Method: d.Method, TCP: d.TCP, UDP: d.UDP, GRPC: d.GRPC,
 		TLSServerName: d.TLSServerName, TLSSkipVerify: d.TLSSkipVerify, TCPUseTLS: d.TCPUseTLS, GRPCUseTLS: d.GRPCUseTLS,
 		Interval: spanShape(d.Interval), Timeout: spanShape(d.Timeout), DeregisterCriticalServiceAfter: spanShape(d.DeregisterAfter),
 	}
@@ -143,12 +143,4 @@ func spanShape(d time.Duration) string {
 		return ""
 	}
 	return d.String()
-}
-
-// withoutPassword returns a URL without its password, since everybody on the host may read it.
-func withoutPassword(text string) string {
-	if u, err := url.Parse(text); err == nil && u.User != nil {
-		return u.Redacted()
-	}
-	return text
 }
