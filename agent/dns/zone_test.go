@@ -60,7 +60,10 @@ func TestThePreferredZoneAppliesAfterTagsHealthAndRecordType(t *testing.T) {
 func TestLastResortsAreNotPreferred(t *testing.T) {
 	s, _ := serverOf(t, nil)
 	node := &catalog.Node{Meta: map[string]string{"zone": "a"}}
-	if near := s.records.usableIn("a", []catalog.Instance{{Node: node, Held: true}, {Node: node}}); len(near) != 1 || near[0].Held {
+	usable := catalog.Instance{Node: node, Status: catalog.Passing, Service: &catalog.Service{Weights: catalog.Weights{Passing: 1}}}
+	held := usable
+	held.Held = true
+	if near := s.records.usableIn("a", []catalog.Instance{held, usable}); len(near) != 1 || near[0].Held {
 		t.Errorf("the zone has %+v", near)
 	}
 }

@@ -21,6 +21,18 @@ type Weights struct {
 	Warning int
 }
 
+// For returns the weight of an instance whose worst check has a status. It is 0 unless the status is "passing" or "warning".
+// An instance can take traffic just if this is above 0.
+func (w Weights) For(status string) int {
+	switch status {
+	case "passing":
+		return w.Passing
+	case "warning":
+		return w.Warning
+	}
+	return 0
+}
+
 // ServiceAddress is an address of an instance for another network.
 type ServiceAddress struct {
 	Address string
