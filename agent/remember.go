@@ -39,7 +39,8 @@ func (c *Config) setsMeta(key string) bool {
 }
 
 // published returns the metadata that the node publishes at its start: the saved metadata, that of its
-// settings and the version of the agent.
+// settings and the version of the agent. If there are saved services, the catalog publishes the version after them, because
+// other members take it for the sign that they have all services of the new run.
 func (a *Agent) published(kept datadir.State) map[string][]byte {
 	meta := make(map[string][]byte, len(kept.Facts))
 	for _, f := range kept.Facts {
@@ -52,7 +53,9 @@ func (a *Agent) published(kept datadir.State) map[string][]byte {
 	}
 	configured, _ := a.cfg.nodeMeta() // it is valid
 	maps.Copy(meta, configured)
-	meta[catalog.VersionKey] = []byte(a.build.Version)
+	if len(a.disk.registered) == 0 {
+		meta[catalog.VersionKey] = []byte(a.build.Version)
+	}
 	return meta
 }
 

@@ -27,6 +27,8 @@ type Config struct {
 	DiscardOutput bool
 	// Unpublished keeps the services of this node from other members until [Machine.Publish].
 	Unpublished bool
+	// Version is the release of the agent; empty if this node is none. It is published after the services; see restart.go.
+	Version string
 	// Unlisted is how many members the cluster has beside those that the machine is told of. The stand-ins of a
 	// benchmark are told of none.
 	Unlisted int
@@ -80,6 +82,7 @@ func (m *Machine) connect(cfg *Config) {
 	r := &registry{entries: map[string]*entry{"": newEntry(new(Service))}, checks: make(map[string]*ownCheck), standing: make(map[string]standing)}
 	m.outbox = &outbox{step: s, hosts: h, registry: r, hashes: make(map[string]uint64), others: make(map[string]bool)}
 	m.outbox.closed = cfg.Unpublished
+	m.outbox.version = valueOf([]byte(cfg.Version))
 	m.pause.fire, m.retry.fire = func() {}, m.writeAgain
 	m.members = &members{step: s, indexes: x, hosts: h, outbox: m.outbox}
 	p := &publisher{step: s, indexes: x, hosts: h, registry: r, outbox: m.outbox, discard: cfg.DiscardOutput}

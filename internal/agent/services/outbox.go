@@ -32,9 +32,11 @@ type outbox struct {
 	hosts    *hosts
 	registry *registry
 
+	version value // see [Config.Version]
+
 	dirty  []int // the buckets whose metadata is outdated, oldest first
 	failed []int // those to write again at retry
-	untold bool  // the namesakes are to be written again, too
+	untold bool  // the namesakes and the version are to be written again, too
 	closed bool  // see [Config.Unpublished]
 	busy   bool  // the driver is writing a round
 	pause  timer // set while the next round must wait
@@ -109,6 +111,9 @@ func (o *outbox) finish() {
 		size += o.writeBucket(o.dirty[0])
 	}
 	o.write(namesakesKey, o.hosts.namesakes)
+	if len(o.dirty) == 0 {
+		o.write(VersionKey, o.version)
+	}
 	o.busy = len(o.out.Writes) > 0
 }
 
@@ -186,6 +191,7 @@ func (o *outbox) writeAgain() {
 	}
 	if o.untold {
 		o.hashes[namesakesKey]++
+		o.hashes[VersionKey] = 0
 	}
 	o.failed, o.untold = nil, false
 }

@@ -76,6 +76,9 @@ func (b *bucket) salvaged() *content {
 
 // reachFor returns the reach of a host, given that of its member.
 func (h *host) reachFor(ofMember reach) reach {
+	if h.showsFormerRun() {
+		ofMember = max(ofMember, h.formerReach)
+	}
 	if h.salvaged {
 		return max(ofMember, doubtful)
 	}
