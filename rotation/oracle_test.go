@@ -3,6 +3,7 @@ package rotation
 import (
 	"context"
 	"flag"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -141,7 +142,7 @@ func (j *judged) work(nodes ...int) {
 		}
 		j.oracle.Wrote(i, w)
 		ctx, cancel := context.WithTimeout(j.t.Context(), time.Duration(j.dice.IntN(2))*50*time.Millisecond)
-		if j.nodes[i].WaitReplicated(ctx, dot, 2) == nil {
+		if err := j.nodes[i].WaitReplicated(ctx, dot, 2); err == nil || errors.Is(err, hearsay.ErrUnsaved) { // two show it, with or without disks
 			j.look()
 			j.oracle.Confirmed(w, 2)
 		}

@@ -137,7 +137,9 @@ func TestMembersWithoutDisksAreAskedOnce(t *testing.T) {
 	t.Parallel()
 	lab, requests := labWithCopies(t, 5, false)
 	for _, members := range []int{2, 3, 0, 0, 4} {
-		requireDisks(t, lab, members, 0)
+		if disks, err := replicate(t, lab, members); disks != 0 || errors.Is(err, view.ErrUnsaved) != (members > 0) {
+			t.Errorf("%d copies: on %d disks: %v", members, disks, err)
+		}
 		lab.Advance(time.Second)
 	}
 	if requests.total() != 4 {

@@ -35,7 +35,7 @@ func threeAgents(t *testing.T, cut *atomic.Bool) (all []*Server) {
 		c, err := catalog.Start(catalog.Config{Node: n, Logger: discard})
 		check(t, err)
 		t.Cleanup(c.Close)
-		all = append(all, New(Config{Node: n, Agent: nodeAgent{newFake(), n}, Catalog: c, Logger: discard, Metrics: http.NotFoundHandler(), Freshness: n.Freshness}))
+		all = append(all, New(Config{Node: n, Agent: newFake(), Catalog: c, Logger: discard, Metrics: http.NotFoundHandler(), Freshness: n.Freshness}))
 	}
 	return all
 }

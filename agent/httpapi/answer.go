@@ -103,6 +103,7 @@ var sentinels = []struct {
 	{hearsay.ErrSize, http.StatusRequestEntityTooLarge, api.ReasonMessageLimit},
 	{hearsay.ErrBackpressure, http.StatusTooManyRequests, api.ReasonBackpressure},
 	{hearsay.ErrConsensus, http.StatusNotImplemented, api.ReasonNeedsConsensus},
+	{hearsay.ErrUnsaved, http.StatusInternalServerError, api.ReasonUnsaved},
 	{hearsay.ErrLeft, http.StatusServiceUnavailable, api.ReasonClosed},
 	{hearsay.ErrClosed, http.StatusServiceUnavailable, api.ReasonClosed},
 	{catalog.ErrInvalid, http.StatusBadRequest, api.ReasonBadRequest},

@@ -75,7 +75,7 @@ func (c *catalogue) apply(may, call func(*catalog.Catalog) error) error {
 // change changes the services of this agent, and returns when that is on disk. Applications
 // register only once, so a registration must survive if the agent is killed a moment later. So must
 // the report of a failure.
-func (c *catalogue) change(w http.ResponseWriter, r *http.Request, may, call func(*catalog.Catalog) error) error {
+func (c *catalogue) change(r *http.Request, may, call func(*catalog.Catalog) error) error {
 	if err := c.apply(may, call); err != nil {
 		return err
 	}
@@ -83,11 +83,10 @@ func (c *catalogue) change(w http.ResponseWriter, r *http.Request, may, call fun
 	if c.save == nil || revision <= c.saved.Load() {
 		return nil
 	}
-	if err := c.save(r.Context()); err != nil { // the change is in effect, but a restart of the agent would lose it
-		addProblem(w, err.Error())
-	} else {
-		c.saved.Store(revision)
+	if err := c.save(r.Context()); err != nil {
+		return refuse(http.StatusInternalServerError, api.ReasonUnsaved, "the change is in effect, but a restart of the agent may lose it: "+err.Error())
 	}
+	c.saved.Store(revision)
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/internal/settle"
 )
 
 // timed makes a request, "METHOD PATH". It returns the answer, its warnings, and how long it took.
@@ -26,6 +28,9 @@ func timed(t *testing.T, s *Server, request, body string) (w *httptest.ResponseR
 	s.ServeHTTP(w, r)
 	return w, strings.Join(w.Header().Values(api.ProblemHeader), "; "), time.Since(begun)
 }
+
+// noDisks is the warning of a write with copies at agents without data directories.
+var noDisks = regexp.MustCompile(`^only 0 of \d copies are known to be on a disk: members have no data directory$`)
 
 // keyWrites are all kinds of requests that write keys. In this order, each changes how many there are.
 var keyWrites = []struct {
@@ -44,7 +49,7 @@ func TestAnAnsweredWriteIsVisibleAtEachAgent(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		for i := range 24 {
 			c, query := keyWrites[i%4], []string{"", "copies=all", "copies=3"}[i/8]
-			if w, warnings, _ := timed(t, all[i%3], c.request+query, c.body); w.Code != http.StatusOK || warnings != "" {
+			if w, warnings, _ := timed(t, all[i%3], c.request+query, c.body); w.Code != http.StatusOK || noDisks.ReplaceAllString(warnings, "") != "" {
 				t.Fatalf("%s%s: %d %q %s", c.request, query, w.Code, warnings, w.Body)
 			}
 			for j, s := range all {
@@ -76,20 +81,24 @@ func TestOnlyTheFirstWriteWaitsForASilentMemberAndEachNamesIt(t *testing.T) {
 }
 
 func TestTheSettingAndCopiesChooseTheWait(t *testing.T) {
+	const short = 100 * time.Millisecond
 	for _, c := range []struct {
 		setting int
 		query   string
 		status  int
-		took    time.Duration
+		names   bool          // the silent member
+		took    time.Duration // the first write
 	}{
-		{0, "copies=1", 200, 0},
-		{0, "copies=2", 200, 0},
-		{0, "copies=3&wait=100ms", 202, 100 * time.Millisecond},
-		{1, "", 200, 0},
-		{1, "copies=all&wait=100ms", 202, 100 * time.Millisecond},
-		{2, "", 200, 0},
-		{-1, "wait=100ms", 202, 100 * time.Millisecond},
-		{-1, "copies=1", 200, 0},
+		{settle.Default, "copies=0", 200, false, 0},
+		{settle.Default, "copies=1", 200, true, time.Second},
+		{settle.Default, "copies=2&wait=2s", 200, true, time.Second},
+		{settle.Default, "copies=3&wait=100ms", 202, false, short},
+		{settle.None, "", 200, false, 0},
+		{settle.None, "copies=all&wait=100ms", 202, false, short},
+		{1, "", 200, true, time.Second},
+		{2, "", 200, true, time.Second},
+		{settle.All, "wait=100ms", 202, false, short},
+		{settle.All, "copies=1", 200, true, time.Second},
 	} {
 		t.Run(fmt.Sprint(c.setting, c.query), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -99,8 +108,10 @@ func TestTheSettingAndCopiesChooseTheWait(t *testing.T) {
 				s := New(cfg)
 				time.Sleep(10 * time.Second)
 				cut.Store(true)
-				for _, write := range keyWrites {
-					if w, warnings, took := timed(t, s, write.request+c.query, write.body); w.Code != c.status || warnings != "" || took != c.took {
+				for i, write := range keyWrites {
+					w, warnings, took := timed(t, s, write.request+c.query, write.body)
+					names := strings.Contains(warnings, "may not have this change yet: n3")
+					if w.Code != c.status || names != c.names || (i == 0 && took != c.took) {
 						t.Errorf("%s: %d %q after %v", write.request, w.Code, warnings, took)
 					}
 				}
@@ -138,7 +149,7 @@ func TestOnlyTheStaleSideOfAPartitionWarnsAndFails(t *testing.T) {
 			expect := func(request, body string, status int) string {
 				w, warnings, _ := timed(t, s, request, body)
 				told := strings.Contains(warnings, "the data of this agent is") && w.Header().Get(api.StaleHeader) != ""
-				if w.Code != status || told != stale || (warnings != "") != stale {
+				if w.Code != status || told != stale || (noDisks.ReplaceAllString(warnings, "") != "") != stale {
 					t.Errorf("stale is %t, %s: %d %q", stale, request, w.Code, warnings)
 				}
 				return w.Body.String()

@@ -93,8 +93,7 @@ func (h *consulACL) written(w http.ResponseWriter, receipt tokens.Receipt, shape
 		return err
 	}
 	addProblem(w, receipt.Problems...)
-	warnOfAge(w, h.staleness())
-	h.warnOfKey(w)
+	h.warnOfAgent(w)
 	return ok(w, answer)
 }
 

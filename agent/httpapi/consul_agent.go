@@ -300,12 +300,12 @@ func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set(api.ProblemHeader, "the member is alive, and stays")
 	}
 	if prune && len(gone) > 0 {
-		h.confirm(w, r)
+		err = h.confirm(w, r)
 	}
 	if len(gone) > 0 {
 		h.endSessionsOfRetired(w, r, name)
 	}
-	return nil
+	return err
 }
 
 func (h *consulAgent) retire(ctx context.Context, m *hearsay.Member, prune bool) (err error) {

@@ -296,6 +296,7 @@ func TestTheSameValueWakesNobodyButIsAWrite(t *testing.T) {
 		if all[1].ask(200, "GET /v1/kv/a/k?index="+index); time.Since(begun) > 2*time.Second {
 			t.Errorf("the return of an expired value was noticed after %v", time.Since(begun))
 		}
+		time.Sleep(time.Second) // for the answer to the write
 	})
 }
 

@@ -148,7 +148,9 @@ func (h *consulQueries) put(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	h.confirm(w, r)
+	if err := h.confirm(w, r); err != nil {
+		return err
+	}
 	if unknown := h.cfg.Queries.Unknown(&q.Service); len(unknown) > 0 {
 		addProblem(w, "failover skips datacenters that are not known here: "+quote(strings.Join(unknown, ", ")))
 	}
@@ -162,8 +164,7 @@ func (h *consulQueries) delete(w http.ResponseWriter, r *http.Request) error {
 	if err := h.cfg.Queries.Delete(r.Context(), r.PathValue("id"), mayWriteQuery(r)); err != nil {
 		return err
 	}
-	h.confirm(w, r)
-	return nil
+	return h.confirm(w, r)
 }
 
 func mayWriteQuery(r *http.Request) func(name string) error {

@@ -14,7 +14,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -26,19 +25,6 @@ const eventMax = 100 << 10
 func agentOf(t *testing.T, name string, seeds ...string) (*hearsay.Node, *client.Client, string) {
 	t.Helper()
 	return agentWith(t, name, func(*Config, *hearsay.Node) {}, seeds...)
-}
-
-// nodeAgent counts the copies of writes with a real node, as if each member had a disk.
-type nodeAgent struct {
-	Agent
-	node *hearsay.Node
-}
-
-func (a nodeAgent) Saved(dot hearsay.Dot) int { return a.node.Saved(dot) }
-
-func (a nodeAgent) WaitCopies(ctx context.Context, dot hearsay.Dot, members int) (shown, disks int, err error) {
-	shown, _, err = door.WaitCopies(ctx, a.node, dot, members)
-	return shown, shown, err
 }
 
 // agentWith does the same with further configuration.
@@ -67,7 +53,7 @@ func agentWith(t *testing.T, name string, set func(*Config, *hearsay.Node), seed
 		<-done
 	})
 	_, addr := start(t, newFake(), func(c *Config) {
-		c.Node, c.Agent, c.Recent, c.MessageMax = node, nodeAgent{c.Agent, node}, log, eventMax
+		c.Node, c.Agent, c.Recent, c.MessageMax = node, c.Agent, log, eventMax
 		set(c, node)
 	})
 	c, err := client.New(addr, client.Options{})

@@ -224,7 +224,7 @@ func (h *hearsayServices) drain(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	err = h.catalogue.change(w, r, mayChangeService(r), func(c *catalog.Catalog) error { return c.Drain(r.PathValue("id"), after) })
+	err = h.catalogue.change(r, mayChangeService(r), func(c *catalog.Catalog) error { return c.Drain(r.PathValue("id"), after) })
 	return reply(w, struct{}{}, err)
 }
 

@@ -1,25 +1,17 @@
 package httpapi
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"runtime"
 	"strings"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 )
 
-// brokenDisk is an agent whose saves fail.
-type brokenDisk struct{ Agent }
-
-func (brokenDisk) SaveFacts(context.Context) error { return errors.New("the disk is broken") }
-
-// Each kind of record that lasts is saved before its write is answered, is at the other members by then, has an ID without
+// Each kind of record that lasts is at the other members when its write is answered, has an ID without
 // case, says so when there is nothing to delete, and comes back from a backup. The steps are in order.
 func TestEveryKindOfRecordHasTheSameProperties(t *testing.T) {
 	t.Parallel()
@@ -32,13 +24,7 @@ func TestEveryKindOfRecordHasTheSameProperties(t *testing.T) {
 	} {
 		t.Run(kind.name, func(t *testing.T) {
 			t.Parallel()
-			a := ruledAgent(t, "a", tokens.Enforce, func(c *Config) {
-				c.Agent = brokenDisk{c.Agent}
-				c.Tokens = tokens.New(tokens.Config{
-					Node: c.Node.(*hearsay.Node), Mode: tokens.Enforce, Logger: discard, Loaded: func() error { return nil },
-					Save: brokenDisk{}.SaveFacts,
-				})
-			})
+			a := ruledAgent(t, "a", tokens.Enforce, nil)
 			b := ruledAgent(t, "b", tokens.Enforce, nil)
 			_, err := b.node.Join(t.Context(), a.node.Self().Addr.String())
 			check(t, err)
@@ -47,10 +33,7 @@ func TestEveryKindOfRecordHasTheSameProperties(t *testing.T) {
 			}
 
 			created := a.do(master, kind.method, kind.create, kind.body)
-			if problems := strings.Join(created.header.Values(api.ProblemHeader), "; "); !strings.Contains(problems, "the disk is broken") {
-				t.Errorf("a write that was not saved: %+v", created)
-			}
-			if len(created.header.Values(api.ProblemHeader)) == 1 && !strings.Contains(b.must("GET", "/v1/hearsay/kv/backup", ""), "marked") {
+			if len(created.header.Values(api.ProblemHeader)) == 0 && !strings.Contains(b.must("GET", "/v1/hearsay/kv/backup", ""), "marked") {
 				t.Error("the other member lacks the record")
 			}
 			backup := a.must("GET", "/v1/hearsay/kv/backup", "")

@@ -77,10 +77,6 @@ func (f *fake) LookupID(id member.NodeID) (hearsay.Member, bool) {
 
 func (f *fake) Facts(string) hearsay.Facts { return hearsay.Facts{} }
 
-func (f *fake) Replicated(hearsay.Dot) int { return 1 }
-
-func (f *fake) WaitReplicated(context.Context, hearsay.Dot, int) error { return nil }
-
 func (f *fake) Lag() hearsay.Lag {
 	return hearsay.Lag{Writes: 2, Oldest: time.Second, Members: []hearsay.MemberLag{{ID: id(3), Name: "b", InStep: -1, Missing: 7}}}
 }
@@ -218,14 +214,6 @@ func (f *fake) SetMeta(_ context.Context, key string, value []byte) (api.WriteRe
 	defer f.mu.Unlock()
 	f.facts[key] = value
 	return api.WriteReport{Durable: true}, nil
-}
-
-func (f *fake) SaveFacts(context.Context) error { return nil }
-
-func (f *fake) Saved(hearsay.Dot) int { return 1 }
-
-func (f *fake) WaitCopies(context.Context, hearsay.Dot, int) (shown, disks int, err error) {
-	return 1, 1, nil
 }
 
 func (f *fake) KeyUnconfirmed() bool { return false }

@@ -13,6 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
+	"github.com/hearsay-gossip/hearsay/internal/settle"
 )
 
 type kvCmd struct {
@@ -67,14 +68,14 @@ func (c *kvGetCmd) read(ctx context.Context, cl *client.Client) (kvEntry, error)
 
 // copies holds the flag that says how many members must have a write before the command returns.
 type copies struct {
-	Copies string `placeholder:"N" help:"Wait until the write is durable on the disks of N members, or of every member if N is 'all'. Exit with code 1 if this takes longer than --timeout or 20s. By default, the command waits up to about 1s for the live members, and warns if any of them may not have the write."`
+	Copies string `placeholder:"N" help:"Wait until the write is durable on the disks of N members, or of every member if N is 'all'. Exit with code 1 if this takes longer than --timeout or 20s. By default, the command waits for the live members and for two disks, and warns if any of them is late."`
 }
 
 // terms returns the copies to wait for, with a limit that ends before --timeout.
 func (c *copies) terms(timeout time.Duration) (client.Terms, error) {
 	n, err := records.ParseCopies(c.Copies)
-	if err != nil {
-		return client.Terms{}, usagef("--copies %s: %w", c.Copies, err)
+	if err != nil || n == settle.None {
+		return client.Terms{}, usagef("--copies %s: want a number above 0, or all", c.Copies)
 	}
 	return client.Terms{Copies: n, Wait: timeout * 9 / 10}, nil
 }

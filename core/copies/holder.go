@@ -126,6 +126,9 @@ func (h *Holder) Begin(now member.Time) bool {
 		h.promises = append(h.promises, promise{to: h.cfg.ID, epoch: epoch, seq: own.To})
 	}
 	h.saving = len(h.promises) > 0
+	if h.saving {
+		h.writer.onSaveBegun(now)
+	}
 	return h.saving
 }
 
@@ -142,6 +145,7 @@ func (h *Holder) End(now member.Time, failed bool) {
 			h.answer(p, status)
 		}
 	}
+	h.writer.onSaveEnded(now, failed)
 	h.saving, h.promises = false, h.promises[:0]
 }
 

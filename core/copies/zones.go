@@ -28,8 +28,11 @@ func (w *Writer) zonesOf(now member.Time, wait *Wait) (z zones) {
 	if own == "" || wait.Members < 2 {
 		return z
 	}
-	if w.cfg.Disk { // no wait ends without it
-		z = zones{[]string{own}, []string{own}, []string{own}}
+	if w.saved >= wait.Dot.Seq {
+		z.saved = []string{own}
+	}
+	if z.saved != nil || w.ownIsComing(now, wait) {
+		z.covered, z.usable = []string{own}, []string{own}
 	}
 	for id, state := range w.cfg.Members.Others() {
 		zone, h := w.cfg.Zone(id), w.holdings[id]
@@ -52,7 +55,8 @@ func (w *Writer) zonesOf(now member.Time, wait *Wait) (z zones) {
 func (w *Writer) isWorthAsking(now member.Time, wait *Wait, id member.NodeID, state member.State) bool {
 	h := w.holdings[id]
 	isPrompt := state == member.Alive && !h.overdue() && w.cfg.Congestion.Pace(now, id) != congestion.Slow
-	return isPrompt && w.maySave(wait, id, h)
+	isLeftOut := wait.Lenient && wait.lacks(id)
+	return isPrompt && !isLeftOut && w.maySave(wait, id, h)
 }
 
 // zoneTries is after how many late members a wait does without further zones. A zone that has just failed would otherwise
@@ -63,7 +67,7 @@ const zoneTries = 3
 func (w *Writer) spreadOut(now member.Time, wait *Wait) (pending bool) {
 	z := w.zonesOf(now, wait)
 	wanted := min(wait.Members, len(z.usable))
-	if len(z.saved) >= wanted || wanted < 2 || w.tally(wait).late >= zoneTries {
+	if len(z.saved) >= wanted || wanted < 2 || w.tally(now, wait).late >= zoneTries {
 		return false
 	}
 	if len(z.covered) >= wanted || !w.cfg.Writes.Sent(wait.Dot.Seq) {

@@ -62,21 +62,27 @@ func TestEachCopyIsOnItsDiskWhenTheWaitEnds(t *testing.T) {
 	})
 }
 
-func TestCopiesTakeTheDisksThatThereAre(t *testing.T) {
+func TestCopiesTakeTheDisksThatThereAreAndFailIfTheyAreTooFew(t *testing.T) {
 	for _, c := range []struct {
 		disks         []bool
 		members, want int
 	}{
 		{[]bool{true, false, false, false, true}, 2, 2},
 		{[]bool{true, false, false, false, true}, 3, 2},
+		{[]bool{false, false, false, false, false, true, true}, 2, 2},
 		{[]bool{true, false, false}, Everybody, 1},
+		{[]bool{false, false}, Everybody, 0},
 		{[]bool{false, true, true}, 2, 2},
 		{[]bool{false, true, true}, 1, 0},
 		{[]bool{false, false}, 2, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			nodes, _ := withDisks(t, c.disks...)
-			if disks, err := putWithCopies(t, nodes[0], "key", c.members); err != nil || disks != c.want {
+			var want error
+			if c.want < c.members {
+				want = ErrUnsaved
+			}
+			if disks, err := putWithCopies(t, nodes[0], "key", c.members); !errors.Is(err, want) || disks != c.want {
 				t.Errorf("%+v: on %d disks: %v", c, disks, err)
 			}
 		})

@@ -7,70 +7,129 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
+	"github.com/hearsay-gossip/hearsay/internal/settle"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// saveWait bounds the wait for a disk that hangs.
-const saveWait = 10 * time.Second
+// Confirmation ends a request that writes keys or records. It waits for all writes that the node has made by then,
+// so a request that repeats one which has failed, and has nothing left to write, waits for that one.
+type Confirmation struct {
+	// Facts begin the wait together with their write, which is faster. Requests that write many keys do not use them.
+	Facts view.Facts
 
-// Confirm waits until the writes that a node has made so far are on its disk, by save, and have [Spread]. It returns
-// what is missing of that; the writes are in effect all the same. It goes on when ctx ends, since a write may take
-// the right for its own request.
-func Confirm(ctx context.Context, node Node, save func(context.Context) error, mayName func(string) bool) (problems []string) {
-	ctx = context.WithoutCancel(ctx)
-	saving, cancel := context.WithTimeout(ctx, saveWait)
-	defer cancel()
-	if err := save(saving); err != nil {
-		problems = append(problems, err.Error())
-	}
-	return append(problems, Spread(ctx, node, mayName)...)
+	goal settle.Goal
+	wait settle.Wait
 }
 
-// Spread waits until the members that are alive show the writes that a node has made so far, keys and records alike;
-// see [view.Facts.Confirm]. If some may not, it returns a warning with those of their names that mayName allows.
-// A nil function allows all.
-func Spread(ctx context.Context, node Node, mayName func(string) bool) (problems []string) {
-	const (
-		warning  = "some members may not have this change yet"
-		namesMax = 8
-		// hangs is longer than any wait of a node that runs.
-		hangs = 15 * time.Second
-	)
-	ctx, cancel := context.WithTimeout(ctx, hangs)
-	defer cancel()
-	lacking, err := node.Facts("").Confirm(ctx)
-	if err != nil {
-		return []string{warning + ": " + err.Error()}
+// Expect returns the confirmation for a write to some facts, or to any others of their node.
+func Expect(facts view.Facts, goal settle.Goal) Confirmation {
+	c := Confirmation{Facts: facts, goal: goal}
+	if goal.Copies != settle.None {
+		c.Facts, c.wait = hinge.Open(facts).Settling(facts, goal)
 	}
-	if len(lacking) == 0 {
-		return nil
+	return c
+}
+
+// Confirm waits for the default goal; see [Confirmation.Wait].
+func Confirm(ctx context.Context, node Node) (problems []string, err error) {
+	_, problems, err = Expect(node.Facts(""), settle.Goal{}).Wait(ctx, nil)
+	return problems, err
+}
+
+// Wait waits for the goal, and returns the result with its warnings. These name only the members that mayName allows;
+// a nil function allows all. Whatever the result, the writes are in effect.
+//
+// Only the default goal fails, with [view.ErrUnsaved], if members have disks and none has taken the writes. Its wait goes
+// on when ctx ends, since a write may take the right for its own request. For other goals, see [settle.Result.Err].
+func (c Confirmation) Wait(ctx context.Context, mayName func(string) bool) (r settle.Result, problems []string, err error) {
+	const unseen = "some members may not have this change yet: "
+	switch c.goal.Copies {
+	case settle.None:
+		return r, nil, nil
+	case settle.Default:
+		r = c.wait(context.WithoutCancel(ctx))
+		if r.Err != nil && r.Disks == 0 {
+			return r, nil, unsavedError{r.Err}
+		}
+		if r.Err != nil {
+			problems = append(problems, unseen+r.Err.Error())
+		}
+	default:
+		r = c.wait(ctx)
 	}
+	if len(r.Lacking) > 0 {
+		problems = append(problems, unseen+listOf(r.Lacking, mayName))
+	}
+	if problem := c.describeDisks(&r); problem != "" {
+		problems = append(problems, problem)
+	}
+	return r, problems, nil
+}
+
+// describeDisks returns the warning about the disks of a result; empty if there is none.
+func (c Confirmation) describeDisks(r *settle.Result) string {
+	switch {
+	case r.Idle:
+		return ""
+	case c.goal.Copies == settle.Default && r.Disks == 1 && !r.Alone:
+		return "this change is on only one disk so far"
+	case c.goal.Copies == settle.Default:
+		return ""
+	case errors.Is(r.Err, view.ErrUnsaved):
+		return r.Err.Error()
+	case r.Err != nil && r.Shown >= r.Wanted:
+		return fmt.Sprintf("only %d of %d copies have reached a disk in time", r.Disks, r.Wanted)
+	case r.Err == nil && r.Disks < r.Wanted:
+		return fmt.Sprintf("only %d of %d copies are known to be on a disk: members have no data directory", r.Disks, r.Wanted)
+	}
+	return ""
+}
+
+// unsavedError is the [view.ErrUnsaved] of a write that is on no disk.
+type unsavedError struct{ cause error }
+
+// Error implements error.
+func (e unsavedError) Error() string {
+	return "the write is on no disk, but may still take effect: " + e.cause.Error()
+}
+
+// Unwrap returns [view.ErrUnsaved].
+func (unsavedError) Unwrap() error { return view.ErrUnsaved }
+
+// listOf names a few members, of those that mayName allows, and counts the others.
+func listOf(members []string, mayName func(string) bool) string {
+	const namesMax = 8
 	var names []string
-	for i := range lacking {
-		if mayName == nil || mayName(lacking[i].Name) {
-			names = append(names, lacking[i].Name)
+	for _, name := range members {
+		if mayName == nil || mayName(name) {
+			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
 	names = names[:min(len(names), namesMax)]
-	switch more := len(lacking) - len(names); {
+	switch more := len(members) - len(names); {
 	case len(names) == 0:
-		return []string{fmt.Sprintf("%s: %d that the token may not read", warning, more)}
+		return fmt.Sprintf("%d that the token may not read", more)
 	case more > 0:
-		return []string{fmt.Sprintf("%s: %s and %d more", warning, strings.Join(names, ", "), more)}
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), more)
 	}
-	return []string{warning + ": " + strings.Join(names, ", ")}
+	return strings.Join(names, ", ")
 }
 
-// ParseCopies reads how many members must have a write: a number above 0, or "all", which is -1. An empty text is 0.
+// ParseCopies reads [settle.Goal.Copies]: a number of disks, "all", or "0" for no wait at all. An empty text is the default.
 func ParseCopies(text string) (int, error) {
 	switch n, err := strconv.Atoi(text); {
 	case text == "":
-		return 0, nil
+		return settle.Default, nil
 	case strings.EqualFold(text, "all"):
-		return -1, nil
-	case err == nil && n > 0:
+		return settle.All, nil
+	case err != nil || n < 0:
+		return 0, errors.New("want a number, or all")
+	case n == 0:
+		return settle.None, nil
+	default:
 		return n, nil
 	}
-	return 0, errors.New("want a number above 0, or all")
 }

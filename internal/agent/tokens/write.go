@@ -170,7 +170,8 @@ func (s *Store) Revoke(ctx context.Context, kind, id string, mayBeElsewhere bool
 		}
 		return s.revoke(ctx, kind, id, acl.Revocation{}, 0)
 	})
-	if kind == acl.TokenKey && err == nil && (len(receipt.Problems) > 0 || s.someAreAway()) {
+	mayBeMissed := errors.Is(err, hearsay.ErrUnsaved) || (err == nil && (len(receipt.Problems) > 0 || s.someAreAway()))
+	if kind == acl.TokenKey && mayBeMissed {
 		if err := s.extend(ctx, id); err != nil {
 			receipt.Problems = append(receipt.Problems, "the revocation may end a day after the token's expiry: "+err.Error())
 		}
@@ -237,7 +238,7 @@ func (s *Store) someAreAway() bool {
 	return s.cfg.Loaded() != nil || slices.ContainsFunc(s.cfg.Node.Members(), isAway)
 }
 
-// write makes a write, and waits until it is in effect here, on disk, and at the other members.
+// write makes a write, and waits until it is in effect here, at the other members, and on disks; see [records.Confirm].
 func (s *Store) write(ctx context.Context, key string, do func() error) (Receipt, error) {
 	s.writing.Lock()
 	err := do()
@@ -246,7 +247,8 @@ func (s *Store) write(ctx context.Context, key string, do func() error) (Receipt
 	if err != nil {
 		return Receipt{}, err
 	}
-	return Receipt{records.Confirm(ctx, s.cfg.Node, s.cfg.Save, nil)}, nil
+	problems, err := records.Confirm(ctx, s.cfg.Node)
+	return Receipt{problems}, err
 }
 
 // ListOf names a few members for an error or a warning.

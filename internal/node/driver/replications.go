@@ -11,28 +11,20 @@ import (
 )
 
 // WaitReplicated waits until the given number of live members have a write; 0 means all of them. See [core.Replicate].
-// It returns how many show the write at the end of the wait, and how many have saved it.
-func (d *Driver) WaitReplicated(ctx context.Context, dot wire.Dot, members int) (shown, disks int, err error) {
-	type result struct {
-		shown, disks int
-		err          error
-	}
-	wait, ended := &core.Replicate{Dot: dot, Members: members}, make(chan result, 1)
-	err = d.Do(ctx, func(l *Loop) {
-		wait.Then = func() { ended <- result{l.Machine.Covered(dot), l.Machine.SavedOn(dot), (*copies.Wait)(wait).Err()} }
-		l.Step(wait)
-	})
-	if err != nil {
-		return 0, 0, err
+func (d *Driver) WaitReplicated(ctx context.Context, dot wire.Dot, members int) error {
+	wait, ended := &core.Replicate{Dot: dot, Members: members}, make(chan error, 1)
+	wait.Then = func() { ended <- (*copies.Wait)(wait).Err() }
+	if err := d.Do(ctx, func(l *Loop) { l.Step(wait) }); err != nil {
+		return err
 	}
 	select {
-	case r := <-ended:
-		return r.shown, r.disks, r.err
+	case err := <-ended:
+		return err
 	case <-ctx.Done():
 		d.post(func(l *Loop) { l.Step(&core.Abandon{Wait: wait}) })
-		return 0, 0, ctx.Err()
+		return ctx.Err()
 	case <-d.done:
-		return 0, 0, view.ErrClosed
+		return view.ErrClosed
 	}
 }
 
