@@ -116,7 +116,6 @@ func kill(agents []*agent) {
 type cluster struct {
 	*site
 	name     string // of the system
-	durable  string // the query that makes a write durable
 	program  string // that new agents of hearsay run
 	diskless bool   // they have no data directory
 	logged   bool   // they write their logs to files, which count as bytes of the disk
@@ -125,7 +124,7 @@ type cluster struct {
 
 // ours returns a cluster of hearsay without agents.
 func (s *site) ours() *cluster {
-	return &cluster{site: s, name: "hearsay", durable: "?copies=3", program: s.hearsay}
+	return &cluster{site: s, name: "hearsay", program: s.hearsay}
 }
 
 // last returns the agent that clients talk to, which is no server of Consul.
@@ -269,7 +268,7 @@ func run(ctx context.Context, program string, args ...string) error {
 }
 
 // patient is the client of all requests. It keeps a connection for each of the writers of a load.
-var patient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: writers}, Timeout: time.Minute}
+var patient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: manyClients}, Timeout: time.Minute}
 
 // statusError is an HTTP status other than 200.
 type statusError int

@@ -126,7 +126,7 @@ func durableWrites(ctx context.Context, f *harness.Figures, all ...*cluster) err
 	for n := range count {
 		for i, c := range all {
 			begun := time.Now()
-			if err := send(ctx, "PUT", c.last().url("/v1/kv/beat"+c.durable), fmt.Append(nil, "durable", n)); err != nil {
+			if err := send(ctx, "PUT", c.last().url("/v1/kv/beat"), fmt.Append(nil, "durable", n)); err != nil {
 				return err
 			}
 			times[i] = append(times[i], time.Since(begun))

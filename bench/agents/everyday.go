@@ -88,11 +88,8 @@ func (s *site) agentAt(addr string) (*agent, error) {
 func (c *cluster) distantWrites(ctx context.Context, f *harness.Figures) error {
 	writer := c.last()
 	if c.job.System == "consul" {
-		leader, _, err := request(ctx, "GET", writer.url("/v1/status/leader"), nil)
-		if err != nil {
-			return err
-		}
-		if writer, err = c.agentAt(strings.Trim(string(leader), "\"\n")); err != nil {
+		var err error
+		if writer, err = c.leader(ctx); err != nil {
 			return err
 		}
 	}

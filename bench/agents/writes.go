@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -16,53 +17,108 @@ import (
 
 const (
 	writers = 16
+	// manyClients is the size of a load that saturates both systems.
+	manyClients = 64
 	// turns is how often each system gets the clients.
 	turns = 3
 )
 
-// Writes measures writes of keys as they are by default, and durable ones. The temporary directory must be on a disk.
+// Writes measures default writes of keys, which wait for two disks in both systems. The temporary directory must be on a disk.
 func Writes() harness.Workload {
 	var s site
 	var span time.Duration
 	var keys int
+	var other string
 	return s.workload(harness.Workload{
-		Name: "writes", About: "agents: time and rate of answered and of durable writes, and of an import, beside Consul", Nodes: []int{10}, Runs: 1,
+		Name: "writes", About: "agents: time and rate of writes beside Consul, and the time of an import", Nodes: []int{3, 10}, Runs: 1,
 		Flags: func(flags *flag.FlagSet) {
 			s.consulFlag(flags)
-			flags.DurationVar(&span, "span", 2*time.Second, "length of one turn of a system")
+			flags.DurationVar(&span, "span", 2*time.Second, "length of one turn of a system; 0: measure only imports")
 			flags.IntVar(&keys, "keys", 100_000, "keys of 100 bytes that hearsay imports at the end; 0: none")
+			flags.StringVar(&other, "other", "", "the `file` of another hearsay, to compare the imports")
 		},
 	}, func(ctx context.Context, f *harness.Figures) error {
-		if s.nodes <= servers {
-			return errors.New("want 4 nodes or more")
+		if s.nodes < servers {
+			return errors.New("want 3 nodes or more")
 		}
-		all, err := s.startBoth(ctx)
+		if span > 0 {
+			if err := s.timeWrites(ctx, f, span); err != nil {
+				return err
+			}
+		}
+		if keys == 0 {
+			return nil
+		}
+		return s.timeImports(ctx, f, keys, other)
+	})
+}
+
+// timeWrites measures each load in both systems. If all of Consul's agents are servers, its clients write at the
+// leader, which is its best case.
+func (s *site) timeWrites(ctx context.Context, f *harness.Figures, span time.Duration) error {
+	all, err := s.startBoth(ctx)
+	if err != nil {
+		return err
+	}
+	defer kill(s.made)
+	time.Sleep(5 * time.Second) // for the joins
+	if s.nodes == servers && len(all) > 1 {
+		leader, err := all[1].leader(ctx)
 		if err != nil {
 			return err
 		}
-		time.Sleep(5 * time.Second) // for the joins
-		err = errors.Join(
-			takeTurns(ctx, f, all, "one client", load{clients: 1, agents: 1, span: span}),
-			takeTurns(ctx, f, all, "16 clients at one agent", load{clients: writers, agents: 1, span: span}),
-			takeTurns(ctx, f, all, "16 clients at several agents", load{clients: writers, agents: s.nodes - servers, span: span}),
-			takeTurns(ctx, f, all, "one client, durable", load{clients: 1, agents: 1, span: span, durable: true}),
-			takeTurns(ctx, f, all, "16 clients at one agent, durable", load{clients: writers, agents: 1, span: span, durable: true}),
-		)
-		if err != nil || keys == 0 {
-			return err
-		}
-		begun := time.Now()
-		err = all[0].fill(ctx, keys)
-		f.Add("hearsay: import until all agents have it", "keys/s", float64(keys)/time.Since(begun).Seconds())
+		all[1].agents = append(slices.DeleteFunc(all[1].agents, func(a *agent) bool { return a == leader }), leader)
+	}
+	err = errors.Join(
+		takeTurns(ctx, f, all, "one client", load{clients: 1, agents: 1, span: span}),
+		takeTurns(ctx, f, all, "64 clients at one agent", load{clients: manyClients, agents: 1, span: span}),
+	)
+	if err != nil || s.nodes <= servers+1 {
 		return err
-	})
+	}
+	return takeTurns(ctx, f, all, "64 clients at several agents", load{clients: manyClients, agents: s.nodes - servers, span: span})
+}
+
+// leader returns the leader of a cluster of Consul.
+func (c *cluster) leader(ctx context.Context) (*agent, error) {
+	addr, _, err := request(ctx, "GET", c.last().url("/v1/status/leader"), nil)
+	if err != nil {
+		return nil, err
+	}
+	return c.agentAt(strings.Trim(string(addr), "\"\n"))
+}
+
+// timeImports lets this hearsay and another one take turns at an import into a new cluster.
+func (s *site) timeImports(ctx context.Context, f *harness.Figures, keys int, other string) error {
+	all := []*cluster{s.ours()}
+	if other != "" {
+		all = append(all, &cluster{site: s, name: "other", program: other})
+	}
+	times := make([][]time.Duration, len(all))
+	for range turns {
+		for i, c := range all {
+			c.agents = nil
+			if err := c.form(ctx, s.nodes); err != nil {
+				return err
+			}
+			begun := time.Now()
+			if err := c.fill(ctx, keys); err != nil {
+				return err
+			}
+			times[i] = append(times[i], time.Since(begun))
+			kill(c.agents)
+		}
+	}
+	for i, c := range all {
+		f.Millis(c.name+": import until all agents have it, median", harness.Quantile(times[i], turns, 0.5, 0))
+	}
+	return nil
 }
 
 // load is clients that write one key after another at the last agents.
 type load struct {
 	clients, agents int
 	span            time.Duration
-	durable         bool // each write waits for three disks in hearsay; in Consul any write waits for two of three
 }
 
 // takeTurns gives a load to each cluster in turn, and notes the medians.
@@ -102,15 +158,11 @@ func takeTurns(ctx context.Context, f *harness.Figures, all []*cluster, name str
 func (c *cluster) write(ctx context.Context, l load) ([]time.Duration, int64, error) {
 	var warnings atomic.Int64
 	times, end := make([][]time.Duration, l.clients), time.Now().Add(l.span)
-	query := ""
-	if l.durable {
-		query = c.durable
-	}
 	err := benchcluster.Together(l.clients, func(i int) error {
 		a := c.agents[len(c.agents)-1-i%l.agents]
 		for n := 0; n == 0 || time.Now().Before(end); n++ {
 			begun := time.Now()
-			_, header, err := request(ctx, "PUT", a.url(fmt.Sprintf("/v1/kv/load/%d/%d%s", i, n%100, query)), fmt.Appendf(nil, "%0100d", begun.UnixNano()))
+			_, header, err := request(ctx, "PUT", a.url(fmt.Sprintf("/v1/kv/load/%d/%d", i, n%100)), fmt.Appendf(nil, "%0100d", begun.UnixNano()))
 			if err != nil {
 				return err
 			}
