@@ -89,6 +89,8 @@ var (
 	ErrStalled  = errors.New("members, metadata or shared facts are missing, and no member sends them")
 	// ErrOldCluster is for a node that was upgraded too far. Its members go on without it, so its data is outdated.
 	ErrOldCluster = errors.New("the other members run a release before " + wire.ReleaseOldest + ", so this host needs " + wire.ReleaseOldest + " first")
+	// ErrFull is for a node that no member lists, since a contact has refused its join.
+	ErrFull = errors.New("the cluster has no room for another member: raise members-max (Config.MembersMax) on all members")
 	// ErrInPart comes from a catalog, whose node is loaded. It says nothing about the shared facts.
 	ErrInPart = errors.New("the services of a host have arrived only in part")
 	ErrLost   = errors.New("the members from which this node was syncing are gone")
