@@ -47,6 +47,9 @@ type Config struct {
 	// believes what others write about themselves. A sealed box never accepts
 	// such packets, nor an insecure one sealed ones.
 	Insecure bool
+	// Refuse, if not nil, reports whether a peer is refused as [Expelled] although it has proven a key of
+	// the ring. It must not block. An insecure box does not call it.
+	Refuse func(peer member.NodeID, proven KeyID) bool
 }
 
 // Peer is the sender of an opened packet. In an insecure box it is only what
@@ -63,6 +66,7 @@ type Box struct {
 	identity *Identity
 	epoch    atomic.Uint64
 	insecure bool
+	refuse   func(member.NodeID, KeyID) bool
 	anchor   [AnchorSize]byte
 	ring     atomic.Pointer[Ring]
 	peers    peers
@@ -93,7 +97,7 @@ func NewBox(cfg Config) (*Box, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	b := &Box{identity: cfg.Identity, insecure: cfg.Insecure}
+	b := &Box{identity: cfg.Identity, insecure: cfg.Insecure, refuse: cfg.Refuse}
 	b.epoch.Store(uint64(cfg.Epoch))
 	b.ring.Store(cfg.Ring)
 	b.out.random = cfg.Rand

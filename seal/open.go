@@ -30,11 +30,17 @@ func (b *Box) open(dst []byte, now member.Time, from netip.Addr, packet []byte) 
 	}
 	b.in.Lock()
 	defer b.in.Unlock()
-	p, s := b.peers.find(h.session, now)
-	if p == nil {
-		return b.openUnknown(dst, &a)
+	var payload []byte
+	var sender Peer
+	if p, s := b.peers.find(h.session, now); p == nil {
+		payload, sender, why = b.openUnknown(dst, &a)
+	} else {
+		payload, sender, why = b.openKnown(dst, &a, p, s)
 	}
-	return b.openKnown(dst, &a, p, s)
+	if why == 0 && b.refuse != nil && b.refuse(sender.ID, h.key) {
+		return nil, Peer{}, Expelled
+	}
+	return payload, sender, why
 }
 
 // openKnown opens a packet of a session that is known to be a peer's.

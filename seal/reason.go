@@ -49,6 +49,8 @@ const (
 	// runs with its key. Up to 20 packets a second get this reason, and further ones are refused
 	// as Replay.
 	Outdated
+	// Expelled: the peer has proven a ring key, but one of the two nodes refuses the other; see [Config].Refuse.
+	Expelled
 
 	reasonEnd
 )
@@ -69,6 +71,7 @@ var reasonNames = [reasonEnd]string{
 	StreamTimeout:   "stream_timeout",
 	StreamClosed:    "stream_closed",
 	Outdated:        "outdated",
+	Expelled:        "expelled",
 }
 
 // Reasons returns every reason of this package, in a fixed order.

@@ -24,10 +24,17 @@ type Returns struct {
 	// Hear handles the note of a refusal without a key, and that of a delivery before the [KeyHandler] is
 	// called. Anybody may have sent it. Nil: such notes are ignored.
 	Hear func(note []byte)
+	// Refused is called after Take or Hear for each refusal, with the key that the server has named. The
+	// note may be empty. Nil: nothing is called.
+	Refused func(by member.NodeID, key KeyID, note []byte)
 }
 
 // HandleReturns makes this node offer and take keys in refused handshakes, or not if r is nil.
-func (s *Streams) HandleReturns(r *Returns) { s.returns.Store(r) }
+// If a refusal has come before, it calls r.Refused with that of [Streams.Lacked].
+func (s *Streams) HandleReturns(r *Returns) {
+	s.returns.Store(r)
+	r.onRefusal(s.lacked.Load())
+}
 
 // appendOffer appends to a refusal the note for a client, and the primary key of a ring if it is to get that.
 func (s *Streams) appendOffer(refusal []byte, ring *Ring, to member.NodeID) []byte {
@@ -43,24 +50,41 @@ func (s *Streams) appendOffer(refusal []byte, ring *Ring, to member.NodeID) []by
 	return appendSized(appendSized(refusal, key), note)
 }
 
-// takeOffer reads what follows a refusal. Most often that is nothing, so errors are not reported.
-func (s *Streams) takeOffer(conn io.Reader, cluster ClusterID, from member.NodeID) {
-	r := s.returns.Load()
-	if r == nil {
-		return
-	}
+// readOffer reads what follows a refusal. Most often that is nothing, so errors are not reported.
+func readOffer(conn io.Reader, cluster ClusterID) (key *Ring, note []byte) {
 	text, err := readSized(conn, keyFileMax)
 	if err != nil {
-		return
+		return nil, nil
 	}
-	note, err := readSized(conn, refusalMax)
-	if err != nil {
-		return
+	if note, err = readSized(conn, refusalMax); err != nil {
+		return nil, nil
 	}
 	if len(text) == 0 {
-		s.hear(note)
-	} else if key, err := decodeKeyOf(cluster, text); err == nil {
-		r.Take(from, key, note)
+		return nil, note
+	}
+	if key, err = decodeKeyOf(cluster, text); err != nil {
+		return nil, nil
+	}
+	return key, note
+}
+
+// takeOffer hands a refusal to [Returns]. key is nil if none came with it.
+func (s *Streams) takeOffer(from *denial, key *Ring) {
+	r := s.returns.Load()
+	switch {
+	case r == nil:
+		return
+	case key == nil:
+		s.hear(from.note)
+	default:
+		r.Take(from.by, key, from.note)
+	}
+	r.onRefusal(from)
+}
+
+func (r *Returns) onRefusal(from *denial) {
+	if r != nil && r.Refused != nil && from != nil {
+		r.Refused(from.by, from.key, from.note)
 	}
 }
 

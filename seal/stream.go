@@ -39,6 +39,8 @@ type StreamConfig struct {
 	Ring *Ring
 	// Insecure opens plain TCP streams, on which each side only states its ID.
 	Insecure bool
+	// Refuse is as [Config].Refuse, for both ends of a stream.
+	Refuse func(peer member.NodeID, proven KeyID) bool
 }
 
 // Streams turns connections into streams on which both sides have proven who they are: by TLS 1.3
@@ -47,11 +49,12 @@ type StreamConfig struct {
 type Streams struct {
 	identity *Identity
 	insecure bool
+	refuse   func(member.NodeID, KeyID) bool
 	ring     atomic.Pointer[Ring]
 	client   *tls.Config
 	server   *tls.Config
 	common   *commonKeys
-	lacked   atomic.Pointer[KeyID]
+	lacked   atomic.Pointer[denial] // the last that has named a key which the ring lacks
 	receive  atomic.Pointer[KeyHandler]
 	returns  atomic.Pointer[Returns]
 }
@@ -82,7 +85,10 @@ func NewStreams(cfg StreamConfig) (*Streams, error) {
 	if err := (Config{Identity: cfg.Identity, Ring: cfg.Ring, Insecure: cfg.Insecure}).validate(); err != nil {
 		return nil, err
 	}
-	s := &Streams{identity: cfg.Identity, insecure: cfg.Insecure, common: new(commonKeys)}
+	s := &Streams{identity: cfg.Identity, insecure: cfg.Insecure, refuse: cfg.Refuse, common: new(commonKeys)}
+	if s.refuse == nil {
+		s.refuse = func(member.NodeID, KeyID) bool { return false }
+	}
 	s.ring.Store(cfg.Ring)
 	if s.insecure {
 		return s, nil
@@ -124,10 +130,17 @@ func (s *Streams) SetRing(ring *Ring) error {
 // from the last handshake that failed for that reason. The result is false if none has failed since
 // the ring was set.
 func (s *Streams) Lacked() (KeyID, bool) {
-	if id := s.lacked.Load(); id != nil {
-		return *id, true
+	if r := s.lacked.Load(); r != nil {
+		return r.key, true
 	}
 	return KeyID{}, false
+}
+
+// denial is the response of a server that has not accepted this node.
+type denial struct {
+	by   member.NodeID
+	key  KeyID  // that it has named
+	note []byte // see [Returns]; nil if there was none
 }
 
 // selfSigned makes a certificate with the key of the node. It is valid at any time, so that nodes
@@ -252,29 +265,37 @@ func (s *Streams) call(conn net.Conn) (*Conn, error) {
 	}
 	theirs, err := readProof(secure, ring, roleServer, channel)
 	if _, judged := ReasonOf(err); judged && theirs.withheld() && ClusterID(theirs[1:]) == ring.cluster {
-		err = s.refused(peer, ring, mine.key(), theirs.key())
-		s.takeOffer(secure, ring.cluster, peer)
+		offered, note := readOffer(secure, ring.cluster)
+		r := &denial{by: peer, key: theirs.key(), note: note}
+		err = s.refused(r, ring, mine.key())
+		s.takeOffer(r, offered)
 	}
 	if err != nil {
 		return nil, err
 	}
+	if s.refuse(peer, theirs.key()) {
+		return nil, fmt.Errorf("%w: this node refuses %s", Expelled, peer.Short())
+	}
 	return &Conn{Conn: secure, peer: peer, key: new(theirs.key())}, nil
 }
 
-// refused returns why a node did not accept our proof: it lacks the key. If it named one
-// that we have, the next proof for it is made with that.
-func (s *Streams) refused(peer member.NodeID, ring *Ring, ours, theirs KeyID) error {
-	if ring.find(theirs) != nil {
-		s.common.note(peer, theirs)
-		return fmt.Errorf("%w: %s lacks key %s, and is asked again with %s", UnknownKey, peer.Short(), ours, theirs)
+// refused returns why a node did not accept our proof. If it named another key that we have, the next
+// proof for it is made with that.
+func (s *Streams) refused(r *denial, ring *Ring, ours KeyID) error {
+	switch {
+	case r.key == ours:
+		return fmt.Errorf("%w: %s has the same ring key, and refuses this node", Expelled, r.by.Short())
+	case ring.find(r.key) != nil:
+		s.common.note(r.by, r.key)
+		return fmt.Errorf("%w: %s lacks key %s, and is asked again with %s", UnknownKey, r.by.Short(), ours, r.key)
 	}
-	s.lacked.Store(&theirs)
-	return fmt.Errorf("%w: %s uses ring key %s, which this node lacks", UnknownKey, peer.Short(), theirs)
+	s.lacked.Store(r)
+	return fmt.Errorf("%w: %s uses ring key %s, which this node lacks", UnknownKey, r.by.Short(), r.key)
 }
 
 // answer is the server's side. A client whose proof fails gets no proof from the server. It gets
 // only the IDs of the server's cluster and primary key, so that its operator sees the reason, unless
-// [Returns] has more for it.
+// [Returns] has more for it. An expelled client gets the ID of the key that it has proven.
 func (s *Streams) answer(conn net.Conn) (*Conn, error) {
 	if s.insecure {
 		proven, err := s.readHello(conn)
@@ -299,13 +320,16 @@ func (s *Streams) answer(conn net.Conn) (*Conn, error) {
 	key := ring.primary()
 	if refused == nil { // the client has this one for certain
 		key = ring.find(theirs.key())
+		if s.refuse(peer, key.id) {
+			refused = Expelled
+		}
 	}
 	mine := key.proof(ring.cluster, roleServer, channel)
 	if refused != nil {
 		mine.withhold()
 	}
 	text := mine[:]
-	if errors.Is(refused, UnknownKey) {
+	if errors.Is(refused, UnknownKey) || errors.Is(refused, Expelled) {
 		text = s.appendOffer(text, ring, peer)
 	}
 	if _, err := secure.Write(text); err != nil || refused != nil {

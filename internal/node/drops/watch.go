@@ -36,6 +36,7 @@ var causes = map[string]string{
 	"bad_version":         "it runs a version that this one does not know",
 	"wrong_cluster":       "it belongs to another cluster",
 	"unknown_key":         "it has another ring key",
+	"expelled":            "it was expelled, but has the ring key",
 	"auth_fail":           "it has another ring key, or still addresses an earlier node at this address, or what it sends is damaged",
 	"stream_timeout":      "it did not finish the handshake in time: it is overloaded, or the network loses much",
 	"accept_error":        "no file descriptor may be left",

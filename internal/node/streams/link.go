@@ -67,6 +67,9 @@ func (l *link) open(conn *seal.Conn, raw net.Conn, began time.Time) bool {
 	if l.closed || s.closed {
 		return false
 	}
+	if key, sealed := conn.Key(); sealed && s.refuses(conn.Peer(), key) { // since its handshake
+		return false
+	}
 	l.conn, l.raw, l.peer, l.used = conn, raw, conn.Peer(), time.Now()
 	l.handshake = l.used.Sub(began)
 	l.timer = l.newTimer()

@@ -60,6 +60,22 @@ func (s *Pool) SetRing(ring *seal.Ring, also func(*seal.Ring) error, addrOf func
 	return nil
 }
 
+// CloseRefused closes the links whose peers [Config].Refuse has begun to refuse. No more frames pass them.
+func (s *Pool) CloseRefused() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range slices.Clone(s.links) {
+		if l.sealed && s.refuses(l.peer, l.key) {
+			l.revoked = true
+			s.remove(l)
+		}
+	}
+}
+
+func (s *Pool) refuses(peer member.NodeID, key seal.KeyID) bool {
+	return s.cfg.Refuse != nil && s.cfg.Refuse(peer, key)
+}
+
 // check holds a link if its key is gone, and lets it go on otherwise. The caller holds the pool's
 // lock.
 func (l *link) check() {

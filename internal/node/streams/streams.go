@@ -100,6 +100,8 @@ type Config struct {
 	Unreachable func(netip.AddrPort, error)
 	// Progress is called about once a second while a frame to or from a peer advances slowly.
 	Progress func(member.NodeID, netip.AddrPort)
+	// Refuse is that of Proof; see [Pool.CloseRefused]. It may be nil.
+	Refuse func(member.NodeID, seal.KeyID) bool
 
 	Context context.Context // ends when the node stops
 	Running *sync.WaitGroup // of the goroutines of the node
