@@ -45,7 +45,7 @@ func TestAnAgentThatWaitsForAMemberSaysSo(t *testing.T) {
 	stop(t, start(t, cfg))
 	other := config("expelled", t.TempDir())
 	must(t, seal.ReplaceRing(other.SecretDir, load(t, cfg.SecretDir)))
-	first := start(t, config("first", cfg.SecretDir)) // it writes the new key to that directory
+	first := start(t, config("first", cfg.SecretDir)) // without a data directory, it writes the new key to that directory
 	other.Seeds = []string{first.node.Self().Addr.String()}
 	expelled := start(t, other)
 	must(t, expelled.node.WaitReady(t.Context()))

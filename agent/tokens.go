@@ -101,7 +101,11 @@ func (a *Agent) tokenFailure() string {
 }
 
 // nodeLoading returns why the node is not loaded; nil if it is. The catalog says the same only a moment later.
+// An agent that is locked out does not count as loaded, since it hears of no revocation.
 func (a *Agent) nodeLoading() (err error) {
+	if err := a.lockedOut(); err != nil {
+		return err
+	}
 	for err = range a.node.Loading(a.ctx) {
 		break
 	}

@@ -155,7 +155,7 @@ func (c *cluster) start(i int) {
 		return
 	}
 	n.Keyring, err = Start(c.t.Context(), n.Node, Config{
-		Ring: n.disk, Save: n.save, File: n.changed, Logger: cfg.Logger, Former: n.former, Remember: n.remember, Remembered: n.memo,
+		Ring: n.disk, Save: n.save, SavePrivate: n.save, File: n.changed, Logger: cfg.Logger, Former: n.former, Remember: n.remember, Remembered: n.memo,
 		RestartWait: c.restartWait, Restart: func() { n.again.Store(true) },
 	})
 	if err != nil {

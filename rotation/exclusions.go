@@ -39,6 +39,8 @@ type ban struct {
 	// out of one replacement, and the ban ends when it has the key after all.
 	Expelled bool `json:"expelled,omitempty"`
 	Lifted   bool `json:"lifted,omitempty"`
+	// Proven is a later key that the expelled node has proven; see holders.go.
+	Proven seal.KeyID `json:"proven,omitzero"`
 }
 
 func (b *ban) kind() int {
@@ -79,6 +81,7 @@ func (e *exclusions) add(b ban) {
 		return
 	}
 	b.Name, b.Lifted = b.Name[:min(len(b.Name), nameMax*b.kind())], false
+	b.Proven = seal.KeyID{}
 	if b.Name != "" && member.Name(b.Name).Validate() != nil {
 		b.Name = ""
 	}

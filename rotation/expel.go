@@ -74,21 +74,23 @@ type Expulsion struct {
 	// Awaited are those of them that get the key by themselves. The others need [Keyring.Readmit].
 	Awaited []view.Member
 	// Missing are the recipients for which the expulsion waits. Unless this is a preview, it is
-	// finished if there are none. Until then the expelled nodes can read and write.
+	// finished if there are none. Until then the expelled nodes can read and write. It also has
+	// each expelled node that has obtained the new key, for example from a directory that it shares with a member.
 	Missing []Missing
 }
 
 // Expel replaces all keys by a new one that some nodes do not get. All members remember these nodes,
-// and give them no key until [Keyring.Pardon] is called. The recipients are the members at the
+// and refuse them, whatever key they have, until [Keyring.Pardon] is called. The recipients are the members at the
 // first call, so a node that joins later does not get the key, whatever its name.
 //
 // Expel returns when the former keys are removed everywhere, when members keep it from going on,
-// or when ctx ends. Repeat it then, at any member that has the new key. With further nodes to expel
-// it starts again with another key, and with no further recipients.
+// or when ctx ends. Repeat it then, at any member that has the new key. It starts again with another key if there are
+// further nodes to expel, or if an expelled node or a member that it leaves out has the new one.
 func (k *Keyring) Expel(ctx context.Context, order Order) (Expulsion, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	m := k.machine
+	k.bar()
 	r, err := m.prepare(&order, k.node.Members())
 	if err != nil {
 		return Expulsion{}, fmt.Errorf("expel: %w", err)
@@ -103,6 +105,10 @@ func (k *Keyring) Expel(ctx context.Context, order Order) (Expulsion, error) {
 	if err != nil {
 		return Expulsion{}, fmt.Errorf("expel: %w", err)
 	}
+	k.bar()
+	if !m.pending() {
+		missing = m.unfinished(k.node.Members())
+	}
 	return k.expulsion(&r, missing), nil
 }
 
@@ -115,7 +121,7 @@ func (k *Keyring) beginExpulsion(r *roster, without Members) error {
 		if ring, r.key, err = k.mint(true); err != nil {
 			return err
 		}
-		if err := k.cfg.Save(m.ring); err != nil { // a node that cannot save keys must not tell others of this one
+		if err := k.save(m.ring, m.Clean); err != nil { // a node that cannot save keys must not tell others of this one
 			return err
 		}
 		if err := m.begin(r, r.key, members, now); err != nil {
@@ -146,8 +152,17 @@ func (k *Keyring) runExpulsion(ctx context.Context, key seal.KeyID) ([]Missing, 
 	stalled := time.AfterFunc(stall, cancel)
 	defer stalled.Stop()
 	tried, waiting := make(map[member.NodeID]bool), 0
+	watched := false
 	for {
 		next, err := m.advance(key, k.node.Members(), time.Now())
+		if isUse := next.plan != nil && !m.plan[key].isUsed(); isUse && !watched && m.mayRead(k.node.Members()) {
+			// Members hear the account of an expelled node only until the new key is in use.
+			stalled.Reset(stall)
+			k.await(context.WithoutCancel(ctx), readWait, func() bool { return len(m.holders(k.node.Members())) > 0 })
+			stalled.Reset(stall)
+			watched = true
+			continue
+		}
 		if err == nil && next.plan != nil {
 			if err = k.commit(m.dueBy(next.plan), next.plan); err == nil {
 				continue
@@ -205,7 +220,7 @@ func (k *Keyring) expulsion(r *roster, missing []Missing) Expulsion {
 		return !containsMember(r.stopped, mem.ID) && !r.recipients.has(mem.ID) || k.machine.needsOperator(mem.ID, true)
 	})
 	for i := range e.Missing {
-		if miss := &e.Missing[i]; !miss.Member.Live() && miss.Reason != ReasonUnreachable {
+		if miss := &e.Missing[i]; !miss.Member.Live() && miss.Reason != ReasonUnreachable && miss.Reason != ReasonHolds {
 			miss.Reason = ReasonUnreachable + ", and " + miss.Reason
 		}
 	}

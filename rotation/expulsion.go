@@ -105,8 +105,8 @@ func (m *machine) prepare(order *Order, members []view.Member) (r roster, err er
 	if r.targets, err = m.targets(order.Members, members); err != nil {
 		return r, err
 	}
-	outside := func(mem view.Member) bool { return m.expelled(mem.ID) && !m.trusted(m.peers[mem.ID]) }
-	if !m.pending() && every(r.targets, outside) {
+	goesOn := m.mayKeepKey(order, r.targets, members)
+	if !m.pending() && goesOn {
 		r.key = m.ring.Primary() // only confirmations can be missing
 	}
 	// Without the new key, this member cannot tell the list of an operator from a forged one.
@@ -114,7 +114,7 @@ func (m *machine) prepare(order *Order, members []view.Member) (r roster, err er
 	if m.pending() && len(m.Recipients) == 0 && (!has || len(lists) == 0) && !order.Restart {
 		return r, ErrNoRecipients
 	}
-	if has && len(lists) > 0 && !slices.ContainsFunc(lists[0], m.expelled) && every(r.targets, outside) {
+	if has && len(lists) > 0 && !slices.ContainsFunc(lists[0], m.expelled) && goesOn {
 		r.key = m.successor()
 	}
 	// With lists, a dead recipient counts although another node has taken its name.
@@ -135,6 +135,14 @@ func (m *machine) prepare(order *Order, members []view.Member) (r roster, err er
 	r.recipients = r.recipients.with(m.self)
 	r.stopped = m.stopped(order, r.targets, members)
 	return r, nil
+}
+
+// mayKeepKey reports whether an order can do without another key: its nodes are expelled already, and nobody whom
+// it must lock out has the present one.
+func (m *machine) mayKeepKey(order *Order, targets, members []view.Member) bool {
+	isOmitted := func(miss Missing) bool { return order.Without.has(&miss.Member) }
+	isOutside := func(mem view.Member) bool { return m.expelled(mem.ID) && !m.trusted(m.peers[mem.ID]) }
+	return every(targets, isOutside) && len(m.holders(members)) == 0 && !slices.ContainsFunc(m.exposed(members), isOmitted)
 }
 
 // stopped returns the members that have left, and get the key of an expulsion when they return. The operator
@@ -275,12 +283,13 @@ func (m *machine) follows(a *account, key seal.KeyID) bool {
 		!m.any(func(b *ban) bool { return b.Expelled && b.Key == key && !a.says(*b) })
 }
 
-// exposed returns the members that have a present key, and still have one that was removed.
+// exposed returns the members that have a present key, and also one that an expelled node may have.
 func (m *machine) exposed(members []view.Member) []Missing {
 	inside := m.others(members, func(mem *view.Member) bool {
 		return mem.State != member.Left && m.trusted(m.peers[mem.ID]) && !m.expelled(mem.ID)
 	})
-	return m.check(inside, func(a *account) string {
-		return unless(every(a.keys, func(id seal.KeyID) bool { return !m.plan[id].isRemoved() }), ReasonKeeps)
-	})
+	isUnsafe := func(id seal.KeyID) bool {
+		return m.isLeaked(id) || (m.plan[id].isRemoved() && !slices.Contains(m.Clean, id))
+	}
+	return m.check(inside, func(a *account) string { return unless(!slices.ContainsFunc(a.keys, isUnsafe), ReasonKeeps) })
 }

@@ -26,6 +26,7 @@ type program struct {
 	t       *testing.T
 	network *mem.Network
 	index   int
+	seed    int
 	keyDir  string
 	dataDir string
 	// secret, if set, makes keyDir read-only. That does not stop root, so the file is also reset before each start.
@@ -86,7 +87,7 @@ func (p *program) start() {
 	p.check(err)
 	cfg := hearsay.Local()
 	cfg.Name, cfg.DataDir, cfg.Transport = fmt.Sprint("n", p.index), p.dataDir, busyHost{place}
-	cfg.Seeds, cfg.Logger = []string{addrOf(0).String()}, slog.New(slog.DiscardHandler)
+	cfg.Seeds, cfg.Logger = []string{addrOf(p.seed).String()}, slog.New(slog.DiscardHandler)
 	node, keyring, err := StartNode(p.t.Context(), cfg, p.keyDir)
 	p.check(err)
 	p.t.Cleanup(func() { _ = node.Close() })

@@ -71,6 +71,9 @@ func (m *machine) hasSuccessor() bool { return m.successor() != seal.KeyID{} }
 func (m *machine) believe(from member.NodeID, a *account) {
 	a.proven = slices.DeleteFunc(m.ring.KeyIDs(), func(id seal.KeyID) bool { return !hmac.Equal(a.proofs[id], proofOf(m.ring, id, from)) })
 	if m.expelled(from) {
+		for _, key := range a.proven {
+			m.noteHolder(from, key)
+		}
 		return
 	}
 	if m.mayExpel(from, a) {
@@ -88,6 +91,11 @@ func (m *machine) believe(from member.NodeID, a *account) {
 	m.plan = m.plan.merge(a.plan)
 	m.noteSealed(a)
 	m.heed(a.Retired)
+	for _, b := range a.Bans {
+		if !b.Lifted {
+			m.noteHolder(b.Node, b.Proven)
+		}
+	}
 	if len(m.Clean) == 0 && m.trusted(a) {
 		m.Clean = slices.Clone(a.Clean)
 	}

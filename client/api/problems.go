@@ -84,6 +84,8 @@ const (
 	ProblemNameConflict        ProblemCode = "name-conflict"
 	ProblemKeyMissing          ProblemCode = "key-missing"
 	ProblemKeyUnconfirmed      ProblemCode = "key-unconfirmed"
+	ProblemKeyLeaked           ProblemCode = "key-leaked"
+	ProblemExpulsionUnfinished ProblemCode = "expulsion-unfinished"
 	ProblemKeyOld              ProblemCode = "key-old"
 	ProblemRotationUnfinished  ProblemCode = "rotation-unfinished"
 	ProblemForeignTraffic      ProblemCode = "foreign-traffic"
@@ -144,6 +146,8 @@ const (
 	FindingDiskLow        ProblemCode = "disk-low"
 	FindingCannotStart    ProblemCode = "cannot-start"
 	FindingNotTried       ProblemCode = "not-tried"
+	FindingMemberExpelled ProblemCode = "member-expelled"
+	FindingACLOff         ProblemCode = "acl-off"
 
 	FindingEtcdURLUnusable ProblemCode = "etcd-url-unusable"
 )

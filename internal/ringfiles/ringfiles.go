@@ -99,11 +99,7 @@ func (f *Files) Save(ring *seal.Ring) error {
 		f.read, f.Operator = ring, ring // so that Changed does not report this write as an edit by the operator
 	}
 	if f.Data != "" {
-		if err := f.replaceRing(f.DataWatch, f.Data, ring); err != nil {
-			return err
-		}
-		f.Own = ring
-		return nil
+		return f.SaveOwn(ring)
 	}
 	if isReadOnly(err) {
 		if there, unread := f.LoadSecret(); unread == nil && there.Equal(ring) {
@@ -113,6 +109,15 @@ func (f *Files) Save(ring *seal.Ring) error {
 			filepath.Join(f.Secret, seal.RingFile), f.Words.DataSetting, f.Words.Node, err)
 	}
 	return err
+}
+
+// SaveOwn writes a ring only to the data directory, which must exist. Other nodes may read the secret directory.
+func (f *Files) SaveOwn(ring *seal.Ring) error {
+	if err := f.replaceRing(f.DataWatch, f.Data, ring); err != nil {
+		return err
+	}
+	f.Own = ring
+	return nil
 }
 
 // isReadOnly reports whether a write has failed for the permissions, or for a read-only file system.

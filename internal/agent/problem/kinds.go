@@ -49,6 +49,8 @@ var Kinds = []Kind{
 	{Code: api.ProblemTwin, Severity: critical, rule: twin},
 	{Code: api.ProblemKeyMissing, Severity: critical, patience: brief, rule: keyMissing},
 	{Code: api.ProblemKeyUnconfirmed, Severity: critical, patience: brief, rule: keyUnconfirmed},
+	{Code: api.ProblemKeyLeaked, Severity: critical, common: true, rule: keyLeaked},
+	{Code: api.ProblemExpulsionUnfinished, Severity: critical, patience: 30 * time.Second, common: true, rule: expulsionUnfinished},
 	{Code: api.ProblemReleaseSkipped, Severity: critical, rule: releaseSkipped},
 	{Code: api.ProblemOldRelease, Severity: critical, common: true, rule: oldRelease},
 	{Code: api.ProblemJoinFailing, Severity: critical, patience: startup, rule: joinFailing},

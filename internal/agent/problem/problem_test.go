@@ -82,8 +82,12 @@ var faults = map[api.ProblemCode]struct {
 	api.ProblemTwin:            {"10.0.0.9:7946", func(s *Sight) { s.Twin = somewhere }},
 	api.ProblemNameConflict:    {"10.0.0.9:7946", func(s *Sight) { s.Rival = somewhere }},
 	api.ProblemKeyMissing:      {"ring key 12ab", func(s *Sight) { s.LackedKey = "12ab" }},
+	api.ProblemKeyLeaked:       {"expelled: web-7", func(s *Sight) { s.KeyHolders = []string{"web-7"} }},
 	api.ProblemKeyUnconfirmed:  {"no member has answered", func(s *Sight) { s.KeyUnconfirmed = true }},
 	api.ProblemOldRelease:      {"runs release 0.3", func(s *Sight) { s.OldRelease = "n1 runs release 0.3" }},
+	api.ProblemExpulsionUnfinished: {"an expulsion is unfinished", func(s *Sight) {
+		s.Expelling = true
+	}},
 	api.ProblemReleaseSkipped: {"this host needs 0.10 first", func(s *Sight) {
 		s.Loading, s.OldRelease, s.JoinProblem = door.Unloaded{Cause: door.ErrOldCluster}, "n1 is too old", "n1 is not admitted"
 	}},

@@ -89,6 +89,16 @@ func keyMissing(s *Sight) finding {
 	return foundIf(s.LackedKey != "", "the cluster encrypts with the ring key %s, which this node lacks", s.LackedKey)
 }
 
+func keyLeaked(s *Sight) finding {
+	return foundAny("a ring key in use has reached a node that was expelled: ", s.KeyHolders)
+}
+
+// expulsionUnfinished leaves out a missing or leaked key, which says more.
+func expulsionUnfinished(s *Sight) finding {
+	isExplained := s.LackedKey != "" || len(s.KeyHolders) > 0
+	return foundIf(s.Expelling && !isExplained, "an expulsion is unfinished: a member still accepts a key that the expelled node has")
+}
+
 func keyUnconfirmed(s *Sight) finding {
 	return foundIf(s.KeyUnconfirmed, "the ring key is from after an expulsion, and no member has answered; writes to this agent may be given up")
 }

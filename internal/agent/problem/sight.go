@@ -79,6 +79,8 @@ type Sight struct {
 	Keys         int           // ring keys that the node accepts
 	KeyAge       time.Duration // of the primary one
 	LackedKey    string        // the ID of the key that its cluster uses, if the node lacks it and is outside
+	KeyHolders   []string      // the expelled nodes that have proven a key in use
+	Expelling    bool          // an expulsion is unfinished
 	KeyFile      OutdatedKeyFile
 	Certificates []Certificate
 
