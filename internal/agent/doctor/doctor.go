@@ -68,7 +68,7 @@ type Doctor struct {
 func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 	bounded, cancel := context.WithTimeout(ctx, timeMax)
 	defer cancel()
-	members := listed(d.Node.Members())
+	members, expelled := d.splitExpelled(listed(d.Node.Members()))
 	sample := drawSample(members, d.Problems(), rand.Shuffle)
 	var seeds []api.Finding
 	var triedSeeds, seedNotes []string
@@ -84,7 +84,7 @@ func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 	silent, embedded := d.withoutReport(sample, reports)
 	findings := slices.Concat(
 		pathFindings(links), seeds, deadFindings(members, links), diskFindings(sample, reports), startFindings(sample, reports),
-		etcdFindings(sample, reports), clockFindings(reports[0].clocks),
+		etcdFindings(sample, reports), clockFindings(reports[0].clocks), expelledFindings(expelled), d.aclFindings(members),
 	)
 	if d.Keys != nil {
 		findings = append(findings, keyFindings(d.Keys())...)

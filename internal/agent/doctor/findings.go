@@ -173,7 +173,7 @@ func keyFindings(s rotation.Status) []api.Finding {
 		about(lacking, api.FindingKeysDiffer, "the ring key in use is missing on %s", "On a member that has the key, run hearsay keys install --to for each."),
 		about(differing, api.FindingKeysDiffer, "the ring keys of %s differ from those of this agent", finish),
 		about(failing, api.FindingKeysDiffer, "the last step of a key rotation has failed on %s", finish),
-		about(expelling, api.FindingKeysDiffer, "%s still accepts a key that an expelled member may have", "Repeat hearsay expel until it is done."),
+		about(expelling, api.FindingKeysDiffer, "%s knows of an expulsion that is not finished", "Repeat hearsay expel until it is done."),
 	)
 }
 
