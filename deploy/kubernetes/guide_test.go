@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
@@ -105,6 +107,29 @@ func (o *operator) playDaemonSet() {
 	o.awaitInstances(2)
 	o.run("kubectl scale deployment/web --replicas=1")
 	o.awaitInstances(1)
+	o.expelThirdNode()
+}
+
+// expelThirdNode takes the third node from all stories, which keep to the first two.
+func (o *operator) expelThirdNode() {
+	agents := o.agents()
+	member := agents[slices.IndexFunc(agents, func(pod corev1.Pod) bool { return pod.Spec.NodeName == "node1" })]
+	pod := "pod=" + member.Name + "\n"
+	saveKey, _, _ := strings.Cut(o.guide("Replace the key"), "\n)\n")
+	old := o.keysInFile()
+	o.run(pod + saveKey + "\n)\n" + strings.ReplaceAll(o.guide("Expel a node"), "NODE", "node3"))
+	o.wantReplaced(old)
+	o.run("kubectl annotate pods --all --overwrite expelled=node3") // the kubelet then renews the secret
+	o.await(func() error {
+		var problems []struct{ Code string }
+		err := o.read(&member, "/v1/hearsay/problems", &problems)
+		for _, p := range problems {
+			if strings.HasPrefix(p.Code, "key") || p.Code == "expulsion-unfinished" {
+				err = fmt.Errorf("%s has the problem %s", member.Name, p.Code)
+			}
+		}
+		return err
+	})
 }
 
 // awaitInstances waits until each agent lists count instances of the application, and all of them pass.
