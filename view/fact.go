@@ -119,8 +119,8 @@ func (s *FactSnapshot) find(key string) (*facts.Entry, uint64) {
 // revision. It includes the parts of counters, sets and registers.
 func (s FactSnapshot) entries(start string) iter.Seq2[*facts.Entry, uint64] {
 	return func(yield func(*facts.Entry, uint64) bool) {
-		for e, revision := range s.view.Below(s.prefix + start) {
-			if s.shows(e) && s.reaches(e.Key()) && !yield(e, revision) {
+		for e, revision := range s.view.Visible(s.prefix+start, sorted.AnyLength) {
+			if !s.overdue(e) && s.reaches(e.Key()) && !yield(e, revision) {
 				return
 			}
 		}
@@ -135,8 +135,8 @@ func (s FactSnapshot) All() iter.Seq[Fact] { return s.Below("") }
 // sets and registers are not among them.
 func (s FactSnapshot) Below(start string) iter.Seq[Fact] {
 	return func(yield func(Fact) bool) {
-		for e, revision := range s.view.Below(s.prefix + start) {
-			if s.shows(e) && s.hasFact(e.Key()) && !yield(factOf(e, revision, &s.scope)) {
+		for e, revision := range s.view.Visible(s.prefix+start, sorted.AnyLength) {
+			if !s.overdue(e) && s.hasFact(e.Key()) && !yield(factOf(e, revision, &s.scope)) {
 				return
 			}
 		}

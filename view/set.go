@@ -58,9 +58,10 @@ func (p *partWriter) added(element string) []*facts.Entry {
 
 // Has reports whether an element is in the set as this node knows it.
 func (s Set) Has(element string) bool {
-	start := s.key + setMark + element
-	for e := range s.facts.Snapshot().entries(start) {
-		if len(e.Key()) == len(s.facts.prefix)+len(start)+tagSize {
+	now, start := s.facts.Snapshot(), s.facts.prefix+s.key+setMark+element
+	size := len(start) + tagSize // the parts of longer elements may begin with start, too
+	for e := range now.view.Visible(start, size) {
+		if len(e.Key()) == size && !now.overdue(e) && now.reaches(e.Key()) {
 			return true
 		}
 	}
