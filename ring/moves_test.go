@@ -31,3 +31,15 @@ func TestMovesAreTheKeysWhoseHomesHaveChanged(t *testing.T) {
 		}
 	}
 }
+
+func BenchmarkMoves(b *testing.B) {
+	for _, size := range []int{100, 1000} {
+		b.Run(fmt.Sprint(size, " members"), func(b *testing.B) {
+			members := cluster(size+1, 3)
+			before, after := mustNew(b, Options{}, members[:size]), mustNew(b, Options{}, members)
+			for b.Loop() {
+				Moves(before, after, members[0].ID)
+			}
+		})
+	}
+}
