@@ -35,6 +35,7 @@ import (
 type Services struct {
 	catalog backend
 	owned   bool
+	results results
 }
 
 // backend is a [catalog.Catalog], or its counterpart on a simulated node.
@@ -64,12 +65,12 @@ func New(node *hearsay.Node) (*Services, error) {
 		<-node.Done()
 		c.Close()
 	}()
-	return &Services{c, true}, nil
+	return &Services{catalog: c, owned: true}, nil
 }
 
 // With returns the services of an agent that runs in this program; see the method Catalog of
 // package agent.
-func With(c *catalog.Catalog) *Services { return &Services{c, false} }
+func With(c *catalog.Catalog) *Services { return &Services{catalog: c} }
 
 // Close ends the calls that wait, as the end of the node does. Registered services stay until the node leaves.
 func (s *Services) Close() {
@@ -147,8 +148,11 @@ func (i *Instance) Addr() string { return net.JoinHostPort(i.Address, strconv.It
 // of the tags and are not Failing. It leaves out instances on nodes that are dead or in
 // maintenance. It does not use the network, but after the start of the node it waits while that
 // is loading; see [Services.Loading].
+//
+// While the service is unchanged, all callers share one slice. Clone it before you sort, shuffle or filter it.
 func (s *Services) Find(name string, tags ...string) []Instance {
-	return slices.DeleteFunc(s.All(name), func(i Instance) bool { return i.Health == Failing || !i.has(tags) })
+	s.awaitLoaded()
+	return s.results.find(s.catalog.Service(name), name, tags)
 }
 
 func (i *Instance) has(tags []string) bool {
@@ -158,7 +162,11 @@ func (i *Instance) has(tags []string) bool {
 // All returns all instances of a service, also those that are Failing.
 func (s *Services) All(name string) []Instance {
 	s.awaitLoaded()
-	found := s.catalog.Service(name).Instances
+	return instancesOf(s.catalog.Service(name), name)
+}
+
+func instancesOf(answer *catalog.Answer, name string) []Instance {
+	found := answer.Instances
 	all := make([]Instance, 0, len(found))
 	for k := range found {
 		f := &found[k]

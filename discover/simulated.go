@@ -59,7 +59,7 @@ func simulate(node simNode) (*Services, error) {
 			}
 		})
 	})
-	return &Services{s, true}, nil
+	return &Services{catalog: s, owned: true}, nil
 }
 
 // step lets f change the machine, and does what the machine then asks for.
