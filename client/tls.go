@@ -59,7 +59,7 @@ func (o Options) httpClient(dial func(ctx context.Context, network, addr string)
 	dialer := &tlsfiles.Dialer{Dial: dial, Config: files.Client, Settings: names, Timeout: dialTimeout, ServerCert: o.AgentCert}
 	return &http.Client{
 		Transport: dialer.Transport(&http.Transport{
-			IdleConnTimeout:       50 * time.Second, // agents of release 0.3 close after a minute
+			IdleConnTimeout:       50 * time.Second, // many proxies close after a minute
 			MaxIdleConnsPerHost:   4,
 			ForceAttemptHTTP2:     true,
 			HTTP2:                 &http.HTTP2Config{SendPingTimeout: pingAfter},

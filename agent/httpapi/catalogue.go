@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -15,37 +14,22 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// SyncMax is how long an agent that reaches none of its seeds refuses reads of the catalogue. After
-// that it answers with what it has.
-const SyncMax = 30 * time.Second
-
 // catalogue is what the node knows of services, for the endpoints that read all of it.
 type catalogue struct {
 	*catalog.Catalog // nil: endpoints for services answer 501
 	node             Node
 	save             func(context.Context) error // waits until this agent's services are on disk; may be nil
-	synced           func() bool                 // see [Config]
-	begun            time.Time
-	changing         sync.Mutex // see apply
-	isSynced         atomic.Bool
-	saved            atomic.Uint64 // a revision of the catalogue that is on disk
+	changing         sync.Mutex                  // see apply
+	saved            atomic.Uint64               // a revision of the catalogue that is on disk
 }
 
 var errNoCatalogue = refuse(http.StatusNotImplemented, api.ReasonNotFound, "this agent has no catalog of services")
 
-// ready returns nil when the catalogue is complete. Before the first exchange with a peer it would
-// be empty, and proxies would drop all their servers.
-func (c *catalogue) ready() error {
+// offered returns an error if the agent has no catalogue.
+func (c *catalogue) offered() error {
 	if c.Catalog == nil {
 		return errNoCatalogue
 	}
-	if c.isSynced.Load() {
-		return nil
-	}
-	if c.synced != nil && !c.synced() && time.Since(c.begun) < SyncMax {
-		return refuse(http.StatusInternalServerError, api.ReasonNotReady, "the catalog has not been read from another member yet: hearsay info and /readyz may say why")
-	}
-	c.isSynced.Store(true)
 	return nil
 }
 

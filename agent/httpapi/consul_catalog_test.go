@@ -392,19 +392,6 @@ func TestABlockingReadWaitsForItsService(t *testing.T) {
 	}
 }
 
-// An agent that has not reached its cluster yet answers with an error, since proxies drop all servers
-// when they get an empty list.
-func TestAnEmptyCatalogueIsNotServedBeforeTheFirstExchange(t *testing.T) {
-	c, _ := withCatalog(t, "a")
-	s, addr := start(t, newFake(), func(cfg *Config) { cfg.Catalog, cfg.Synced = c, func() bool { return false } })
-	checkRows(t, addr, []row{
-		{"1.4", "GET", "/v1/health/service/web", "", 500, "not been read from another member yet"},
-		{"9", "GET", "/v1/hearsay/http-sd", "", 500, "not been read from another member yet"},
-	})
-	s.catalogue.begun = s.catalogue.begun.Add(-2 * SyncMax)
-	checkRows(t, addr, []row{{"1.4", "GET", "/v1/health/service/web", "", 200, "=[]"}})
-}
-
 // Q12: the token in the query wins, and a wrong one is 403.
 func TestTokensOfConsulsClients(t *testing.T) {
 	c, _ := withCatalog(t, "a")

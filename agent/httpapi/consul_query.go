@@ -21,7 +21,7 @@ type consulQueries struct{ *backend }
 // execute answers a prepared query. Without strict-queries, a name that no query has or had stands for its service,
 // and returns the passing instances, nearest first.
 func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
-	if err := h.catalogue.ready(); err != nil {
+	if err := h.catalogue.offered(); err != nil {
 		return err
 	}
 	q := r.URL.Query()

@@ -46,7 +46,7 @@ func checksResult(a *ask, checks []*catalog.Check, index uint64, held int) (resu
 // answerRead answers a read of a topic. A blocking read is answered when the index of the topic is larger
 // than that of the request, or the wait is over.
 func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catalog.Topic, read reader) error {
-	if err := b.catalogue.ready(); err != nil {
+	if err := b.catalogue.offered(); err != nil {
 		return err
 	}
 	a, err := b.askOf(r)

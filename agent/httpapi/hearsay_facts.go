@@ -19,7 +19,7 @@ type hearsayFacts struct{ *backend }
 // the one of ?key=, and then their changes.
 func (h *hearsayFacts) watch(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	facts := h.facts(r.Context())
+	facts := h.facts()
 	watch, start := facts.Watch, q.Get("prefix")
 	if q.Has("key") {
 		if watch, start = facts.WatchKey, q.Get("key"); q.Has("prefix") || start == "" {
@@ -94,7 +94,7 @@ func mergedOf(facts hearsay.Facts, key string) *api.Merged {
 func (h *hearsayFacts) conflicts(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	out := []api.Conflict{}
-	for _, c := range h.facts(r.Context()).Conflicts() {
+	for _, c := range h.facts().Conflicts() {
 		if !strings.HasPrefix(c.Key, q.Get("prefix")) || !callerOf(r).sees(acl.Key, c.Key) {
 			continue
 		}

@@ -89,7 +89,7 @@ func (h *hearsayServices) watchAll(w http.ResponseWriter, r *http.Request, a *as
 func (h *hearsayServices) selection(_ http.ResponseWriter, r *http.Request) (*ask, error) {
 	q := r.URL.Query()
 	passing, err := flagOf(q, "passing")
-	return &ask{caller: callerOf(r), passing: passing, tags: q["tag"]}, cmp.Or(err, h.catalogue.ready())
+	return &ask{caller: callerOf(r), passing: passing, tags: q["tag"]}, cmp.Or(err, h.catalogue.offered())
 }
 
 // serviceEvent is an [api.ServiceNews] as a line of JSON, which all streams share.
@@ -114,7 +114,7 @@ func (h *hearsayServices) newsOf(a *ask, name string) (serviceEvent, error) {
 
 // summaries counts the instances of each service by status, the lost ones included.
 func (h *hearsayServices) summaries(w http.ResponseWriter, r *http.Request) error {
-	if err := h.catalogue.ready(); err != nil {
+	if err := h.catalogue.offered(); err != nil {
 		return err
 	}
 	tags, _ := h.catalogue.Names()
@@ -186,7 +186,7 @@ func countOf(sum *api.ServiceSummary, i *catalog.Instance) *int {
 
 // instances lists the instances of a service, the lost ones included, those with a problem first.
 func (h *hearsayServices) instances(w http.ResponseWriter, r *http.Request) error {
-	if err := h.catalogue.ready(); err != nil {
+	if err := h.catalogue.offered(); err != nil {
 		return err
 	}
 	name := r.PathValue("name")

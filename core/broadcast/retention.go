@@ -12,7 +12,6 @@ import (
 //
 // A receiver goes on waiting while old chunks come, or while a queue explains why nothing does. A member that has the
 // message keeps it while acks, pulls or digests show that a receiver waits. Limits.WindowBytes bounds the memory as always.
-// Receivers of release 0.5 or 0.6 give up after a minute all the same.
 
 const (
 	// keptWindows is for how many times Timing.Window a message is kept at most. In an hour, the narrowest link

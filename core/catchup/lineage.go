@@ -8,7 +8,7 @@ import (
 )
 
 // Founding tells clusters with the same ring key apart, which have begun without each other.
-// It contains the time of the bootstrap, because release 0.6 makes the younger of two clusters wait.
+// It contains the time of the bootstrap.
 type Founding = wire.Founding
 
 // Lineage is the set of clusters whose data a node has. A node inherits it from its source, so it has one element
@@ -18,7 +18,7 @@ type Founding = wire.Founding
 // name.
 type Lineage [wire.LineageMax]Founding
 
-// compare is the order of a lineage. It is that of release 0.6, which reads only the first element.
+// compare is the order of a lineage. Saved lineages have this order.
 func compare(f, g Founding) int {
 	return cmp.Or(cmp.Compare(f.Time, g.Time), cmp.Compare(f.Node, g.Node), cmp.Compare(f.Gaps, g.Gaps))
 }

@@ -246,7 +246,7 @@ func measured(state records, size *int) records {
 	}
 }
 
-// saveLast leaves a snapshot as the newest file, since older releases read nothing else.
+// saveLast leaves a snapshot as the newest file, so that the next start need not replay changes.
 func (s *Saver) saveLast() error {
 	s.awaitCompaction()
 	s.noteLoss()

@@ -60,7 +60,7 @@ func (t *Template) rules() *Rules {
 	r.add(Service, "", true, Read)
 	switch t.Kind {
 	case serviceTemplate:
-		seed = "\x00" + t.Name // gateways compare digests with those of release 0.4
+		seed = "\x00" + t.Name // gateways of other releases compare digests, so this must not change
 		r.add(Service, t.Name, false, Write)
 		r.add(Service, t.Name+"-sidecar-proxy", false, Write)
 		r.add(Node, "", true, Read)

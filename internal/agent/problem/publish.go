@@ -21,7 +21,7 @@ import (
 //
 //	disk-hung c 1798316449 sync /var/lib/hearsay/probe hangs
 //
-// A line for each broken path follows, which release 0.4 skips:
+// A line for each broken path follows:
 //
 //	> tcp 0123456789abcdef0123456789abcdef
 //

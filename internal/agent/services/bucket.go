@@ -13,7 +13,8 @@ import (
 // stampID is the ID under which the stamp stands among the marks. No check has it.
 const stampID = ""
 
-// stampedStart begins each list of services. By it, agents of release 0.4 know that a stamp will come.
+// stampedStart begins each list of services. The scanner of release 0.10 expects the null. That of 0.11 does not, so
+// the release after 0.11 can leave it out.
 const stampedStart = "[null,"
 
 // hashOf returns the hash of a value of metadata; 0 if there is none.

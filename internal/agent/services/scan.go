@@ -148,7 +148,8 @@ func scanShared[V any](s *scanner, field string, closing byte, known *seen[V]) (
 
 // records reads the services of a bucket.
 func (s *scanner) records() (all []*record) {
-	s.expect(stampedStart)
+	s.expect("[")
+	s.skip("null,") // see stampedStart
 	for more := true; more; more = s.more("]") {
 		r := new(record)
 		s.expect(`{"edition":`)

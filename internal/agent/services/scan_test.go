@@ -55,6 +55,9 @@ func TestTheScannerReadsWhatAgentsWrite(t *testing.T) {
 		if !scans(t, prefix, value) {
 			t.Errorf("%s is left to package json: %s", key, value)
 		}
+		if bare := strings.Replace(string(value), stampedStart, "[", 1); !scans(t, prefix, []byte(bare)) {
+			t.Errorf("%s is left to package json: %s", key, bare)
+		}
 		for i := range value {
 			scans(t, prefix, value[:i])
 			for _, other := range []string{"", `"`, `\`, ",", "0", "}", "]", " ", "\xff", "\n", `\ud800`, `\b`} {

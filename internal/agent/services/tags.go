@@ -13,7 +13,7 @@ func plainTag(tag string) string {
 	return strings.NewReplacer("\t", " ", "\n", " ", "\r", " ").Replace(tag)
 }
 
-// takeExactTags restores the tags of a service that a release up to 0.4 has published or saved. Those put spaces
+// takeExactTags restores the tags of a service that a release up to 0.4 has saved. Those put spaces
 // in the place of tabs and line breaks, and the exact tags beside the service.
 func (s *Service) takeExactTags(exact []string) {
 	if exact != nil {

@@ -77,8 +77,7 @@ func (l *link) restTime() time.Duration {
 	return left
 }
 
-// awaitsClose reports whether a link rests only to let its peer close first. It takes no frames, since that may happen at any
-// time, and a peer of an earlier release would not answer a test.
+// awaitsClose reports whether a link rests only to let its peer close first. It takes no frames, since that may happen at any time.
 func (l *link) awaitsClose() bool { return l.state == resting && !l.kept }
 
 // setAside frees the destination of a dialled link for another one. The link stays open, and counts towards dialledMax: its

@@ -7,7 +7,7 @@ import (
 )
 
 // signal is a set of things that one end of a link tells the other. It travels as a frame that has only a
-// [wire.Padding] of one byte, which releases 0.5 and 0.6 skip.
+// [wire.Padding] of one byte.
 type signal uint8
 
 const (
@@ -17,7 +17,7 @@ const (
 	signalKeep
 	// signalKept agrees. A peer without room does not answer.
 	signalKept
-	// signalReport asks for signalReading. Older releases may have closed their socket, which a report would reset.
+	// signalReport asks for signalReading. A peer that has not asked may have closed its socket, which a report would reset.
 	signalReport
 )
 

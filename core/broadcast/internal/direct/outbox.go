@@ -110,7 +110,7 @@ const (
 //
 // Acks for all chunks do not prove a delivery, because a receiver discards an incomplete message when it restarts or
 // has waited too long. The last ack must therefore be ackDelivered. Otherwise the chunks are sent again from the
-// start, one for each ack, until that ack arrives. This costs one extra chunk with a receiver of release 0.7 or earlier.
+// start, one for each ack, until that ack arrives.
 func (o *Outbox) OnAck(d *Delivery, kind wire.AckKind) Outcome {
 	d.acked++
 	switch {

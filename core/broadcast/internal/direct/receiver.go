@@ -109,12 +109,11 @@ func (r *Receiver) Take(now member.Time, from member.NodeID, d *wire.Direct) (co
 }
 
 // ackDelivered answers the chunk that completes a message of several chunks, and any piece of a message that was delivered
-// before. It never answers a chunk of an incomplete message. Releases up to 0.7 send this kind for every repeated piece and
-// for no other piece, and as senders treat it like [wire.AckTaken].
+// before. It never answers a chunk of an incomplete message. Directs have no other use for this kind.
 const ackDelivered = wire.AckDuplicate
 
 // ackReused answers a direct whose number the sender has finished with, or has given to another message. A sender that still
-// waits for this ack was rolled back. Directs have no other use for this kind, and earlier releases treat it like a duplicate.
+// waits for this ack was rolled back. Directs have no other use for this kind.
 const ackReused = wire.AckCounted
 
 // sumOf returns a hash of the size and the first chunk of a content.

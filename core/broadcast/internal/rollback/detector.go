@@ -6,7 +6,7 @@
 //
 // The node cannot observe its own restore, so to rule out reuse it would have to ask all members before every
 // message. Reuse therefore goes unnoticed if both messages have the same content, if all reachable members lack the
-// first message or run a release before 0.7, or if the node reaches no member while the second message is recent.
+// first message, or if the node reaches no member while the second message is recent.
 // Members may also report a message as missed that they did receive.
 package rollback
 
