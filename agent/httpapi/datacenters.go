@@ -98,8 +98,10 @@ func (s *Server) forward(next http.Handler) http.Handler {
 			if err := s.sendTo(dc, w, r); err != nil {
 				writePlainError(w, err)
 			}
-		default:
+		case strings.HasPrefix(path, api.Prefix):
 			writeError(w, cmp.Or(s.checkDatacenter(dc), errOwnDatacenter))
+		default: // probes, metrics and the dashboard
+			next.ServeHTTP(w, r)
 		}
 	})
 }
