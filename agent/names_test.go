@@ -130,9 +130,9 @@ func TestOnlyAnEmptySeedListLetsAnAgentDeleteWhatItHasNotLoaded(t *testing.T) {
 			cfg.Seeds = c.seeds
 			cfg.Prepare = func(c *hearsay.Config) { c.Resolver = noNames{} }
 			a := start(t, cfg)
-			if err := a.node.WaitReady(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			defer cancel()
+			pollUntil(ctx, t, func() bool { return errors.Is(a.nodeLoading(), door.ErrNoName) })
 			if err := a.Reload(Reload{Seeds: append(c.reloaded, c.seeds...)}); err != nil {
 				t.Fatal(err)
 			}

@@ -30,14 +30,14 @@ func loadedAfter(t *testing.T, n *Node) (took time.Duration, reason error) {
 	return time.Since(begun).Truncate(time.Second), reason
 }
 
-func TestAFirstNodeWaitsOnlyForPeersThatItRemembers(t *testing.T) {
+func TestHowLongAFirstNodeWaits(t *testing.T) {
 	self, gone := []string{addrOf(1).String()}, []string{addrOf(2).String()}
 	for name, tt := range map[string]struct {
 		seeds, peers, names []string
 		want                time.Duration
 	}{
 		"no seeds":                {},
-		"its own seed":            {seeds: self},
+		"its own seed":            {seeds: self, want: 7 * time.Second}, // one and a half heal periods, in whole seconds
 		"its own seed, and peers": {self, gone, []string{"gone"}, catchup.Patience},
 		"peers alone":             {nil, gone, []string{"gone"}, catchup.Patience},
 	} {
@@ -210,7 +210,7 @@ func TestOneLiveSeedAmongSixtyDeadOnesIsFoundInSeconds(t *testing.T) {
 					defer place.Close()
 				}
 			}
-			v.start(1)
+			v.start(1, func(c *Config) { c.Seeds = nil })
 			for i := 2; i < 6; i++ {
 				begun := time.Now()
 				err := v.start(i, func(c *Config) { c.Seeds = seeds }).WaitReady(t.Context())

@@ -245,6 +245,7 @@ func TestANodeIsReadyAfterItsOnlySeedHasAnsweredAndLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		nodes := v.cluster(2)
+		mustSucceed(t, nodes[1].WaitReady(t.Context()))
 		if _, err := nodes[0].Leave(t.Context()); err != nil {
 			t.Fatal(err)
 		}

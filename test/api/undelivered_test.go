@@ -286,7 +286,7 @@ func TestANodeWhoseSeedsDoNotExistReportsNoLoss(t *testing.T) {
 		first := newVirtual(t).start(2, func(c *Config) {
 			c.Seeds, c.Resolver = []string{"seed.example"}, failingResolver{&net.DNSError{IsNotFound: true}}
 		})
-		mustSucceed(t, first.WaitReady(t.Context()))
+		synctest.Wait() // for the lookup
 		put(t, first, "result", "v")
 		mustSucceed(t, first.Shutdown(t.Context()))
 	})
