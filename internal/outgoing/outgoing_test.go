@@ -122,3 +122,26 @@ func TestEachMessageGetsItsOutcome(t *testing.T) {
 		t.Errorf("%d messages are left", q.Len())
 	}
 }
+
+func TestMembersTakeTurnsAtRoomThatAllShare(t *testing.T) {
+	var room int
+	var sent []string
+	q := &Queue{Step: func(in core.Input) {
+		if send := in.(*core.Send); room > 0 {
+			room--
+			sent = append(sent, send.Topic)
+			send.Seq = uint64(len(sent))
+		} else {
+			send.Err = broadcast.ErrBackpressure
+		}
+	}}
+	send(q, 1, "a1", "a2", "a3")
+	send(q, 2, "b1", "b2")
+	for _, room = range []int{1, 1, 3} {
+		q.Ended(new(core.Event))
+		q.Retry()
+	}
+	if want := []string{"a1", "b1", "a2", "b2", "a3"}; !slices.Equal(sent, want) {
+		t.Errorf("sent %v, want %v", sent, want)
+	}
+}

@@ -21,12 +21,12 @@ func newPair() *pair {
 }
 
 func (p *pair) start(size int) *Delivery {
-	m := p.sender.NewMessage(1, make([]byte, size))
+	m := p.sender.NewMessage(1, make([]byte, size), size)
 	p.sender.Start(&p.out, m)
 	return p.out.Find(m.Seq())
 }
 
-func (p *pair) next(d *Delivery) wire.Direct { return p.out.Piece(d, d.TakePiece(), 0) }
+func (p *pair) next(d *Delivery) wire.Direct { return p.out.Piece(d, p.out.TakePiece(d), 0) }
 
 func (p *pair) receive(piece wire.Direct) wire.AckKind {
 	content, ack, _ := p.receiver.Take(1, member.NodeID{1}, &piece)
@@ -38,7 +38,7 @@ func (p *pair) receive(piece wire.Direct) wire.AckKind {
 
 // transfer sends the pieces of a delivery one at a time, until an ack decides the outcome. It returns how many it has sent.
 func (p *pair) transfer(d *Delivery, receive func(sent int, piece wire.Direct) wire.AckKind) (outcome Outcome, sent int) {
-	for ; outcome == Pending && sent < 100 && p.out.Ready(d.Lane()) == d; sent++ {
+	for ; outcome == Pending && sent < 100 && p.out.Ready(d.Lane(), 1<<20) == d; sent++ {
 		outcome = p.out.OnAck(d, receive(sent, p.next(d)))
 	}
 	return outcome, sent
@@ -66,8 +66,8 @@ func TestRepeatedPiecesDeliverAMessageOnce(t *testing.T) {
 func TestOnlyAFewChunksAreSentBeforeTheFirstAck(t *testing.T) {
 	p := newPair()
 	d, sent := p.start(1<<20), 0
-	for ; p.out.Ready(wire.LaneBulk) == d; sent++ {
-		d.TakePiece()
+	for ; p.out.Ready(wire.LaneBulk, 1<<20) == d; sent++ {
+		p.out.TakePiece(d)
 	}
 	if sent != chunksAsked {
 		t.Fatalf("%d chunks were sent", sent)

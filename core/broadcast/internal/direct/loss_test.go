@@ -11,7 +11,7 @@ func TestAcknowledgedChunksThatTheReceiverLosesAreSentAgain(t *testing.T) {
 	const chunks = 12
 	for cause, lose := range map[string]func(*Receiver){
 		"restart":   func(r *Receiver) { *r = newPair().receiver },
-		"timeout":   func(r *Receiver) { r.Tick(r.Deadline()) },
+		"timeout":   func(r *Receiver) { r.Tick(r.Deadline(), nil) },
 		"forgotten": func(r *Receiver) { r.Forget(member.NodeID{1}) },
 	} {
 		for lost := 1; lost < chunks; lost++ {

@@ -13,13 +13,32 @@ const (
 	// chunksAsked is how many chunks are sent before the receiver has acknowledged the first,
 	// since it may have no room, or refuse the size.
 	chunksAsked = 8
+	// ShortMax is the largest payload of a short message. Short and long messages have separate limits, and take turns on a stream.
+	ShortMax = wire.ChunkSize
 )
+
+// class tells short messages from long ones.
+type class uint8
+
+const (
+	short class = iota
+	long
+	classEnd
+)
+
+func classOf(payload int) class {
+	if payload <= ShortMax {
+		return short
+	}
+	return long
+}
 
 // Message is a message of this node to one or more individual members. All recipients share its content.
 type Message struct {
 	epoch   member.Epoch
 	seq     uint64
 	content []byte
+	class   class
 	chunked bool
 	copies  int // deliveries that are under way
 
@@ -66,6 +85,9 @@ func (m *Message) pieces() int {
 	return wire.Chunks(len(m.content))
 }
 
+// pieceSize returns the mean size of the pieces.
+func (m *Message) pieceSize() int { return m.Size() / m.pieces() }
+
 // Delivery is a message on its way to one member. Each piece that it hands out is acknowledged at most once, so acked <= queued.
 type Delivery struct {
 	*Message
@@ -74,11 +96,8 @@ type Delivery struct {
 	over   bool // acknowledged, refused or given up
 }
 
-// TakePiece hands out the next piece of a delivery that [Outbox.Ready] has returned. The result is the index of its chunk.
-func (d *Delivery) TakePiece() int {
-	d.queued++
-	return (d.queued - 1) % d.pieces()
-}
+// MayTakeRoom reports whether the receiver may hold a part of the message.
+func (d *Delivery) MayTakeRoom() bool { return d.pieces() > 1 && d.queued > 0 }
 
 // Outstanding reports whether pieces were handed out and are not acknowledged.
 func (d *Delivery) Outstanding() bool { return d.acked < d.queued }

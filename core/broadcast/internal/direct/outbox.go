@@ -16,10 +16,19 @@ type Outbox struct {
 }
 
 type deliveries struct {
-	open         []*Delivery               // in the order of their numbers; some may be over, but not the first
-	waiting      [wire.LaneEnd][]*Delivery // for each lane, the deliveries that may have more pieces for it
-	count, bytes int                       // of the deliveries that are not over
+	open  []*Delivery // in the order of their numbers
+	loads [classEnd]load
+
+	// These deliveries may have more pieces to hand out.
+	datagrams []*Delivery
+	streamed  [classEnd][]*Delivery
+
+	handed int // bytes that were handed out for the stream, and are not acknowledged
+	lead   int // by how many of the latest bytes short messages are ahead of long ones; at most a chunk either way
 }
+
+// load is what the deliveries of one class take.
+type load struct{ count, bytes int }
 
 // Empty reports whether all deliveries have finished.
 func (o *Outbox) Empty() bool { return o.deliveries == nil }
@@ -29,19 +38,30 @@ func (o *Outbox) add(d *Delivery) {
 		o.deliveries = new(deliveries)
 	}
 	o.open = append(o.open, d)
-	o.waiting[d.Lane()] = append(o.waiting[d.Lane()], d)
-	o.count++
-	o.bytes += d.Size()
+	queue := o.queueOf(d)
+	*queue = append(*queue, d)
+	o.loads[d.class].count++
+	o.loads[d.class].bytes += d.Size()
+}
+
+func (o *Outbox) queueOf(d *Delivery) *[]*Delivery {
+	if d.chunked {
+		return &o.streamed[d.class]
+	}
+	return &o.datagrams
 }
 
 func (o *Outbox) remove(d *Delivery) {
 	d.over = true
-	o.count--
-	o.bytes -= d.Size()
-	for len(o.open) > 0 && o.open[0].over {
-		o.open[0] = nil
-		o.open = o.open[1:]
+	o.loads[d.class].count--
+	o.loads[d.class].bytes -= d.Size()
+	if d.chunked {
+		o.handed -= (d.queued - d.acked) * d.pieceSize()
 	}
+	i := slices.Index(o.open, d)
+	copy(o.open[1:], o.open[:i]) // it is usually among the first
+	o.open[0] = nil
+	o.open = o.open[1:]
 	if len(o.open) == 0 {
 		o.deliveries = nil
 	}
@@ -56,7 +76,7 @@ func (o *Outbox) Find(seq uint64) *Delivery {
 		return nil
 	}
 	i, found := slices.BinarySearchFunc(o.open, seq, func(d *Delivery, seq uint64) int { return cmp.Compare(d.Seq(), seq) })
-	if !found || o.open[i].over {
+	if !found {
 		return nil
 	}
 	return o.open[i]
@@ -64,12 +84,28 @@ func (o *Outbox) Find(seq uint64) *Delivery {
 
 // Waits reports whether there may be pieces that no send queue has yet.
 func (o *Outbox) Waits() bool {
-	return !o.Empty() && len(o.waiting[wire.LaneSmall])+len(o.waiting[wire.LaneBulk]) > 0
+	return !o.Empty() && len(o.datagrams)+len(o.streamed[short])+len(o.streamed[long]) > 0
 }
 
 // Ready returns the delivery whose next piece may be sent on a lane now, or nil. The outbox must not be empty.
-func (o *Outbox) Ready(lane wire.Lane) *Delivery {
-	queue := &o.waiting[lane]
+//
+// For the stream, it hands out no more than the window can take, because a short message could not pass what waits in the
+// send queue. While short and long messages both wait, each class gets half of the bytes.
+func (o *Outbox) Ready(lane wire.Lane, window int) *Delivery {
+	switch {
+	case lane == wire.LaneSmall:
+		return firstReady(&o.datagrams)
+	case lane != wire.LaneBulk, o.handed >= window:
+		return nil
+	case o.lead > 0:
+		return cmp.Or(firstReady(&o.streamed[long]), firstReady(&o.streamed[short]))
+	}
+	return cmp.Or(firstReady(&o.streamed[short]), firstReady(&o.streamed[long]))
+}
+
+// firstReady removes the deliveries from the front of a queue that have no more pieces. It returns the next one, unless
+// that waits for its first ack.
+func firstReady(queue *[]*Delivery) *Delivery {
 	for len(*queue) > 0 {
 		switch d := (*queue)[0]; {
 		case d.over, d.queued == max(d.pieces(), d.acked+1): // see OnAck
@@ -82,6 +118,20 @@ func (o *Outbox) Ready(lane wire.Lane) *Delivery {
 		}
 	}
 	return nil
+}
+
+// TakePiece hands out the next piece of a delivery that [Outbox.Ready] has returned. The result is the index of its chunk.
+func (o *Outbox) TakePiece(d *Delivery) int {
+	if size := d.pieceSize(); d.chunked {
+		o.handed += size
+		if d.class == short {
+			o.lead = min(o.lead+size, wire.ChunkSize)
+		} else {
+			o.lead = max(o.lead-size, -wire.ChunkSize)
+		}
+	}
+	d.queued++
+	return (d.queued - 1) % d.pieces()
 }
 
 // Piece returns a piece of an unfinished delivery as it is sent. n is its number in the send queue.
@@ -112,9 +162,14 @@ const (
 // has waited too long. The last ack must therefore be ackDelivered. Otherwise the chunks are sent again from the
 // start, one for each ack, until that ack arrives.
 func (o *Outbox) OnAck(d *Delivery, kind wire.AckKind) Outcome {
+	if d.over {
+		return Pending
+	}
 	d.acked++
+	if d.chunked {
+		o.handed -= d.pieceSize()
+	}
 	switch {
-	case d.over:
 	case kind == ackReused:
 		return Reused
 	case kind == wire.AckRefused:
@@ -123,7 +178,8 @@ func (o *Outbox) OnAck(d *Delivery, kind wire.AckKind) Outcome {
 	case kind == ackDelivered, d.pieces() == 1:
 		return Delivered
 	default:
-		o.waiting[d.Lane()] = slices.Insert(o.waiting[d.Lane()], 0, d)
+		queue := o.queueOf(d)
+		*queue = slices.Insert(*queue, 0, d)
 	}
 	return Pending
 }

@@ -3,10 +3,8 @@ package direct
 import (
 	"encoding/binary"
 	"slices"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/drop"
-	"github.com/hearsay-gossip/hearsay/core/broadcast/internal/reassembly"
 	"github.com/hearsay-gossip/hearsay/core/draw"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/wire"
@@ -17,18 +15,18 @@ import (
 // It returns each message at most once. It remembers a number until the sender's floor has passed that number, and
 // rejects everything below the floor. When it runs out of room it withholds acks, and never evicts a number.
 type Receiver struct {
-	sizeMax    int // of one content
-	partialMax int // bytes of all incomplete messages together
-	drops      *drop.Counts
+	sizeMax  int // of one content
+	roomSize int
+	drops    *drop.Counts
 
 	inboxes map[member.NodeID]*inbox
-	idleAt  member.Time // when the first incomplete message may have to be dropped
+	room    *room // nil before the first inbox, since many nodes get no direct messages
 }
 
-// NewReceiver returns a receiver that refuses contents above sizeMax bytes, and holds up to partialMax bytes of
-// incomplete messages. It counts what it discards in drops.
-func NewReceiver(sizeMax, partialMax int, drops *drop.Counts) Receiver {
-	return Receiver{sizeMax: sizeMax, partialMax: partialMax, drops: drops, idleAt: member.Never}
+// NewReceiver returns a receiver that refuses contents above sizeMax bytes, and lets messages of roomSize bytes together
+// start at once. It counts what it discards in drops.
+func NewReceiver(sizeMax, roomSize int, drops *drop.Counts) Receiver {
+	return Receiver{sizeMax: sizeMax, roomSize: roomSize, drops: drops}
 }
 
 // inbox remembers which messages one member has sent to this node alone, in the member's present
@@ -41,30 +39,25 @@ type inbox struct {
 	parts []*assembly // messages of which chunks are missing
 }
 
-// assembly is a message that comes in chunks and is not complete yet.
-type assembly struct {
-	reassembly.Buffer
-	seq    uint64
-	cameAt member.Time // when the last chunk came
-}
-
 const (
-	// takenMax bounds the numbers that one inbox remembers. With the default
-	// limits, a sender has at most half as many messages under way.
-	takenMax = 2048
-	// assemblyIdle is how long an unfinished message is kept after its last chunk. A sender that
-	// continues later has to send the discarded chunks again.
-	assemblyIdle = 30 * time.Second
+	// takenMax bounds the numbers that one inbox remembers, at 16 B each. Many short messages may pass while a long one
+	// keeps the floor down.
+	takenMax = 1 << 16
+	// partsMax bounds the incomplete messages of one member. The window of a sender holds at most half as many.
+	partsMax = 64
 )
 
 // Take stores a message or a chunk, and returns the ack for it. If that completes a message, Take also returns the content,
-// which the caller must deliver. If ok is false there is no room, and the caller must send no ack, so that the sender tries again.
+// which the caller must deliver. If ok is false there is no room, and the caller must send no ack.
+// The piece then comes again, from its sender or from [Receiver.Tick].
 func (r *Receiver) Take(now member.Time, from member.NodeID, d *wire.Direct) (content []byte, ack wire.AckKind, ok bool) {
 	box := r.inboxes[from]
 	if box == nil || box.epoch < d.Epoch {
 		if r.inboxes == nil {
 			r.inboxes = make(map[member.NodeID]*inbox)
+			r.room = &room{size: r.roomSize, due: member.Never, idleAt: member.Never}
 		}
+		r.Gone(from)
 		box = &inbox{epoch: d.Epoch}
 		r.inboxes[from] = box
 	}
@@ -72,7 +65,7 @@ func (r *Receiver) Take(now member.Time, from member.NodeID, d *wire.Direct) (co
 		r.drops[drop.OtherEpoch]++
 		return nil, wire.AckRefused, true
 	}
-	box.raise(d.Floor)
+	r.raise(box, d.Floor)
 	i, taken := slices.BinarySearch(box.taken, d.Seq)
 	size := len(d.Body)
 	if d.Chunked {
@@ -86,16 +79,16 @@ func (r *Receiver) Take(now member.Time, from member.NodeID, d *wire.Direct) (co
 	case size > r.sizeMax:
 		r.drops[drop.Size]++
 		return nil, wire.AckRefused, true
-	case len(box.taken) >= takenMax:
+	case len(box.taken) >= takenMax && d.Seq > box.floor: // only the message at the floor can raise it
 		r.drops[drop.Window]++
 		return nil, 0, false
 	}
-	if d.Chunked {
-		a, kind, ok := r.takePart(now, box, d)
-		if !ok || !a.Complete() {
+	if size > len(d.Body) {
+		a, kind, ok := r.takePart(now, from, box, d)
+		if !ok || kind == wire.AckRefused || !a.Complete() {
 			return nil, kind, ok
 		}
-		box.parts = slices.DeleteFunc(box.parts, func(other *assembly) bool { return other == a })
+		r.room.remove(a)
 		content = a.Content()
 	} else {
 		content = slices.Clone(d.Body)
@@ -128,7 +121,7 @@ func sumOf(size int, content []byte) uint64 {
 }
 
 // raise sets a higher floor, and forgets everything below it.
-func (box *inbox) raise(floor uint64) {
+func (r *Receiver) raise(box *inbox, floor uint64) {
 	if floor <= box.floor {
 		return
 	}
@@ -138,58 +131,61 @@ func (box *inbox) raise(floor uint64) {
 	if len(box.taken) == 0 {
 		box.taken, box.sums = nil, nil
 	}
-	box.parts = slices.DeleteFunc(box.parts, func(a *assembly) bool { return a.seq < floor })
+	r.room.discard(box.parts, func(a *assembly) bool { return a.seq < floor })
 }
 
-// takePart stores a chunk. It returns false if there is no room for the whole message.
-func (r *Receiver) takePart(now member.Time, box *inbox, d *wire.Direct) (*assembly, wire.AckKind, bool) {
+// takePart stores a chunk. It returns false if the chunk must not be acknowledged now.
+func (r *Receiver) takePart(now member.Time, from member.NodeID, box *inbox, d *wire.Direct) (*assembly, wire.AckKind, bool) {
 	i := slices.IndexFunc(box.parts, func(a *assembly) bool { return a.seq == d.Seq })
 	if i < 0 {
-		if !r.fits(d.Size) {
+		if len(box.parts) >= partsMax && d.Seq > box.floor {
 			r.drops[drop.Window]++
 			return nil, 0, false
 		}
-		box.parts = append(box.parts, &assembly{seq: d.Seq, Buffer: reassembly.New(d.Size)})
+		r.room.enter(now, &assembly{from: from, box: box, seq: d.Seq, size: d.Size})
 		i = len(box.parts) - 1
-		r.idleAt = min(r.idleAt, now.Add(assemblyIdle))
 	}
 	a := box.parts[i]
-	if len(a.Content()) != d.Size {
+	if a.size != d.Size {
 		r.drops[drop.Size]++
 		return a, wire.AckRefused, true
 	}
 	a.cameAt = now
+	if !a.isAdmitted() {
+		r.room.park(a, d)
+		return a, 0, false
+	}
 	a.Put(d.Chunk, d.Body)
 	return a, wire.AckTaken, true
 }
 
-// fits reports whether there is room for one more unfinished message.
-func (r *Receiver) fits(size int) bool {
-	coming := 0
-	for _, box := range r.inboxes { //purity:ok the sum does not depend on the order
-		for _, a := range box.parts {
-			coming += len(a.Content())
-		}
+// Deadline returns when Tick has to be called.
+func (r *Receiver) Deadline() member.Time {
+	if r.room == nil {
+		return member.Never
 	}
-	return coming == 0 || coming+size <= r.partialMax
+	return min(r.room.idleAt, r.room.due)
 }
 
-// Deadline returns when Tick has to be called.
-func (r *Receiver) Deadline() member.Time { return r.idleAt }
-
-// Tick drops unfinished messages of which no chunk has come for assemblyIdle.
-func (r *Receiver) Tick(now member.Time) {
-	if now < r.idleAt {
-		return
+// Tick drops unfinished messages of which no chunk has come for assemblyIdle, and calls resume with the chunks that
+// have waited for room and have it now. The caller passes these to Take again. If a chunk has no body, the caller only
+// acknowledges it as taken, and the sender repeats it after the last chunk; see [Outbox.OnAck].
+func (r *Receiver) Tick(now member.Time, resume func(from member.NodeID, d *wire.Direct)) {
+	if r.room != nil {
+		r.room.expire(now)
+		r.room.tick(now, resume)
 	}
-	r.idleAt = member.Never
-	for _, box := range r.inboxes { //purity:ok each is looked at by itself
-		box.parts = slices.DeleteFunc(box.parts, func(a *assembly) bool { return now.Sub(a.cameAt) >= assemblyIdle })
-		for _, a := range box.parts {
-			r.idleAt = min(r.idleAt, a.cameAt.Add(assemblyIdle))
-		}
+}
+
+// Gone drops the unfinished messages of a member that is dead or has left.
+func (r *Receiver) Gone(id member.NodeID) {
+	if box := r.inboxes[id]; box != nil {
+		r.room.discard(box.parts, func(*assembly) bool { return true })
 	}
 }
 
 // Forget drops the inbox of a member that is no longer in the member table.
-func (r *Receiver) Forget(id member.NodeID) { delete(r.inboxes, id) }
+func (r *Receiver) Forget(id member.NodeID) {
+	r.Gone(id)
+	delete(r.inboxes, id)
+}
