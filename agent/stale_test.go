@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/lab/partition"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 
 func TestMaxStaleStopsHTTPAndDNSUntilThePartitionHeals(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	var cut atomic.Bool
-	network := partition.New(func(_, _ netip.AddrPort) bool { return cut.Load() })
+	network := mem.NewNetwork(mem.Options{Cut: func(_, _ netip.AddrPort) bool { return cut.Load() }})
 	ring := secret(t)
 	agent := func(name, addr string, maxStale time.Duration, seeds ...string) *site {
 		transport, err := network.Listen(netip.MustParseAddrPort(addr))

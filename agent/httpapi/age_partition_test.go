@@ -14,16 +14,16 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/lab/partition"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 
 // threeAgents starts agents in virtual time. While cut is set, the last one reaches no other.
 func threeAgents(t *testing.T, cut *atomic.Bool) (all []*Server) {
 	t.Helper()
 	last := netip.MustParseAddr("10.0.0.3")
-	network := partition.New(func(a, b netip.AddrPort) bool { return cut.Load() && (a.Addr() == last) != (b.Addr() == last) })
+	network := mem.NewNetwork(mem.Options{Cut: func(a, b netip.AddrPort) bool { return cut.Load() && (a.Addr() == last) != (b.Addr() == last) }})
 	for _, host := range []string{"1", "2", "3"} {
 		transport, err := network.Listen(netip.MustParseAddrPort("10.0.0." + host + ":7946"))
 		check(t, err)

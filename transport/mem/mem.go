@@ -3,7 +3,7 @@
 // It has no socket and starts no goroutine, and it waits on channels only:
 // inside a testing/synctest bubble its users are durably blocked when they
 // wait, and time leaps to the next event. With [Options] it delays and loses
-// datagrams as the test says.
+// datagrams as the test says. Package hearsaytest runs whole clusters on it.
 //
 // It is not the simulator: goroutines run in whatever order Go chooses. Two
 // datagrams from one sender with equal latency keep their order; nothing else
@@ -41,7 +41,7 @@ const firstPort = 49152
 // and must be safe for concurrent use.
 type Options struct {
 	// Latency returns how long a datagram travels; nil means no time. Dial takes a round trip,
-	// the sum of both directions. The bytes on an open stream take no time.
+	// the sum of both directions. The bytes on an open stream take no time, unless Cut is set.
 	Latency func(from, to netip.AddrPort) time.Duration
 	// Lose reports whether a datagram is lost; nil: none is. It must not keep the packet. The
 	// sender does not learn of the loss, as on a real network.
@@ -52,6 +52,10 @@ type Options struct {
 	// Ignore reports whether a dial gets no answer until its context ends, as in a partition or
 	// from a host without power; nil: none. Streams that are open stay open.
 	Ignore func(from, to netip.AddrPort) bool
+	// Cut reports whether nothing passes from one address to another, as in a partition: datagrams are lost,
+	// dials get no answer, and open streams stall until the cut ends. If Cut is not nil, streams also behave more
+	// like TCP: their bytes take the time of Latency, and up to 1 MiB may be under way before Write waits.
+	Cut func(from, to netip.AddrPort) bool
 	// Queue is how many datagrams may be under way to or waiting at one
 	// transport; 0 means [DefaultQueue]. More are dropped and counted there.
 	Queue int
@@ -135,6 +139,10 @@ func (n *Network) latency(from, to netip.AddrPort) time.Duration {
 	return max(0, n.options.Latency(from, to))
 }
 
+func (n *Network) isCut(from, to netip.AddrPort) bool {
+	return n.options.Cut != nil && n.options.Cut(from, to)
+}
+
 // Transport connects one address to a [Network]; see [transport.Transport].
 type Transport struct {
 	network *Network
@@ -172,7 +180,7 @@ func (t *Transport) Send(to netip.AddrPort, packet []byte) error {
 	if lose := t.network.options.Lose; lose != nil && lose(t.addr, to, packet) {
 		return nil
 	}
-	if peer := t.network.at(to); peer != nil {
+	if peer := t.network.at(to); peer != nil && !t.network.isCut(t.addr, to) {
 		peer.arrive(datagram{t.addr, append([]byte(nil), packet...)}, t.network.latency(t.addr, to))
 	}
 	return nil
@@ -195,7 +203,7 @@ func (t *Transport) Receive(buf []byte) (int, netip.AddrPort, error) {
 	return n, d.from, err
 }
 
-// Dial opens a stream; see [transport.Transport]. Both ends are synchronous:
+// Dial opens a stream; see [transport.Transport]. Without [Options.Cut] both ends are synchronous:
 // a Write returns when the peer has read all of it. If nobody listens, the
 // backlog is full or the network refuses, the error is syscall.ECONNREFUSED.
 func (t *Transport) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
@@ -208,6 +216,9 @@ func (t *Transport) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, erro
 		return nil, err
 	}
 	if ignore := t.network.options.Ignore; ignore != nil && ignore(t.addr, to) {
+		return nil, t.wait(ctx)
+	}
+	if t.network.isCut(t.addr, to) || t.network.isCut(to, t.addr) {
 		return nil, t.wait(ctx)
 	}
 	conn := t.knock(to)
@@ -260,7 +271,7 @@ func (t *Transport) knock(to netip.AddrPort) net.Conn {
 	if peer == nil {
 		return nil
 	}
-	near, far := pipe(t.network.dialerAddr(t.addr.Addr()), to)
+	near, far := t.network.open(t.addr, to)
 	if !peer.streams.push(far, time.Now()) {
 		peer.counters.Refused.Add(1)
 		return nil
@@ -302,9 +313,14 @@ type end struct {
 	local, remote netip.AddrPort
 }
 
-func pipe(dialer, listener netip.AddrPort) (near, far net.Conn) {
-	n, f := net.Pipe()
-	return end{n, dialer, listener}, end{f, listener, dialer}
+// open returns the two ends of a new stream between two transports.
+func (n *Network) open(from, to netip.AddrPort) (near, far net.Conn) {
+	dialer := n.dialerAddr(from.Addr())
+	if n.options.Cut != nil {
+		return n.connect(from, dialer, to)
+	}
+	near, far = net.Pipe()
+	return end{near, dialer, to}, end{far, to, dialer}
 }
 
 func (e end) LocalAddr() net.Addr  { return net.TCPAddrFromAddrPort(e.local) }

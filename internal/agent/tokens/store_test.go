@@ -14,9 +14,9 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
-	"github.com/hearsay-gossip/hearsay/internal/lab/partition"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 
 const secret, accessor = "6f1c0d52-7a55-4b1e-9c3d-2e8f4a6b7c90", "0b9e7d21-3c44-4f5a-8d6e-1a2b3c4d5e6f"
@@ -25,9 +25,9 @@ const secret, accessor = "6f1c0d52-7a55-4b1e-9c3d-2e8f4a6b7c90", "0b9e7d21-3c44-
 func cluster(t *testing.T, size int, isCut *atomic.Bool) (stores []*Store) {
 	t.Helper()
 	first, log := netip.MustParseAddrPort("10.0.0.1:7946"), slog.New(slog.DiscardHandler)
-	network := partition.New(func(a, b netip.AddrPort) bool {
+	network := mem.NewNetwork(mem.Options{Cut: func(a, b netip.AddrPort) bool {
 		return isCut.Load() && (a.Addr() == first.Addr()) != (b.Addr() == first.Addr())
-	})
+	}})
 	for i := range size {
 		transport, err := network.Listen(netip.MustParseAddrPort(fmt.Sprintf("10.0.0.%d:7946", i+1)))
 		check(t, err)
