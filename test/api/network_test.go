@@ -13,6 +13,7 @@ import (
 
 	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/bubble"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
@@ -21,7 +22,8 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // virtual is a cluster of nodes on a network in memory, inside a bubble of
-// testing/synctest.
+// testing/synctest. It is for tests that close nodes themselves, or need a transport or a network of their own.
+// Others use package hearsaytest.
 type virtual struct {
 	t       *testing.T
 	network *mem.Network
@@ -42,9 +44,7 @@ func newVirtual(t *testing.T) *virtual {
 // identity returns the key of the i-th node: always the same.
 func identity(i int) *seal.Identity { return seal.IdentityFromSeed([32]byte{byte(i), byte(i >> 8), 1}) }
 
-func addrOf(i int) netip.AddrPort {
-	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), DefaultPort)
-}
+func addrOf(i int) netip.AddrPort { return bubble.Addr(i) }
 
 // config returns the configuration of the i-th node, whose only seed is the
 // first one.
@@ -103,7 +103,7 @@ func (v *virtual) cluster(size int) []*Node {
 }
 
 // patience is how long await waits in virtual time: more than the longest suspicion of ten members.
-const patience = 2 * time.Minute
+const patience = bubble.Patience
 
 // Durations in the node that tests depend on.
 const (
@@ -115,13 +115,9 @@ const (
 // await lets virtual time pass until the condition holds.
 func (v *virtual) await(what string, holds func() bool) {
 	v.t.Helper()
-	for range patience / (10 * time.Millisecond) {
-		if synctest.Wait(); holds() {
-			return
-		}
-		time.Sleep(10 * time.Millisecond)
+	if !bubble.Await(synctest.Wait, holds) {
+		v.t.Fatalf("waited %v for %s", patience, what)
 	}
-	v.t.Fatalf("waited %v for %s", patience, what)
 }
 
 // awaitState waits until a node sees another in a state.

@@ -2,16 +2,10 @@ package views
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"log/slog"
 	"math/rand/v2"
-	"net"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -19,6 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/discover"
+	"github.com/hearsay-gossip/hearsay/internal/bubble"
 	"github.com/hearsay-gossip/hearsay/internal/hinge"
 	"github.com/hearsay-gossip/hearsay/ring"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -55,16 +50,12 @@ func playReal(t *testing.T, s story) map[string]string {
 		}
 		h.network = mem.NewNetwork(mem.Options{
 			Latency: func(_, _ netip.AddrPort) time.Duration { return delay },
-			Ignore:  h.apart,
-			Lose: func(from, to netip.AddrPort, _ []byte) bool {
-				return h.apart(from, to) || (s.far && rand.IntN(20) == 0)
-			},
+			Cut:     h.apart,
+			Lose:    func(_, _ netip.AddrPort, _ []byte) bool { return s.far && rand.IntN(20) == 0 },
 		})
 		w.hosts = h
 		w.play()
 		h.ending.Wait()
-		h.away.Clear()
-		time.Sleep(time.Minute) // for the relays of streams
 	})
 	return w.broken
 }
@@ -88,12 +79,12 @@ func (h *realHosts) start(p *program) {
 		name, place = fmt.Sprint(name, "-", run), run
 	case sameName:
 	}
-	addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(place), byte(p.host + 1)}), hearsay.DefaultPort)
+	addr := bubble.Addr(place<<8 + p.host + 1)
 	h.away.Delete(addr)
 	cfg := hearsay.Config{
 		Name: name, Meta: metaOf(&h.w.story, p.host), DataDir: h.dirs[p.host], RandomSeed: h.w.seed<<8 + uint64(h.starts),
 		Identity: seal.IdentityFromSeed([32]byte{byte(p.host), byte(run), byte(h.w.seed)}), Ring: seal.DevRing("views"),
-		Logger: slog.New(slog.DiscardHandler), Transport: relaying{must(h.network.Listen(addr)), h},
+		Logger: slog.New(slog.DiscardHandler), Transport: must(h.network.Listen(addr)),
 	}
 	for _, other := range h.w.running() { // as the name of a service in DNS would give them
 		if other != p {
@@ -156,11 +147,7 @@ func (h *realHosts) loseUnsaved(host int) {
 	}
 	synctest.Wait()
 	copied := h.t.TempDir()
-	err := os.CopyFS(copied, os.DirFS(h.dirs[host]))
-	err = errors.Join(err, filepath.WalkDir(copied, func(path string, _ fs.DirEntry, err error) error {
-		return errors.Join(err, os.Chmod(path, 0o700))
-	}))
-	if err != nil {
+	if err := bubble.CopyDisk(copied, h.dirs[host]); err != nil {
 		h.t.Fatal(err)
 	}
 	h.dirs[host] = copied
@@ -226,45 +213,4 @@ func (textCodec) Decode(b []byte) (string, error)    { return string(b), nil }
 func (*realHosts) requestEntries(p *program) int {
 	node := p.AnyNode.(*hearsay.Node)
 	return hinge.Open(node).Driver(node).(interface{ RequestEntries() int }).RequestEntries()
-}
-
-// relaying is a transport whose open streams hang in a partition, unlike those of package mem.
-type relaying struct {
-	*mem.Transport
-	hosts *realHosts
-}
-
-// relayed is the near end of a stream, with the addresses of the stream behind the relay.
-type relayed struct {
-	net.Conn
-	far net.Conn
-}
-
-func (r relayed) LocalAddr() net.Addr  { return r.far.LocalAddr() }
-func (r relayed) RemoteAddr() net.Addr { return r.far.RemoteAddr() }
-
-func (r relaying) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	far, err := r.Transport.Dial(ctx, to)
-	if err != nil {
-		return nil, err
-	}
-	near, middle := net.Pipe()
-	go r.relay(middle, far, to)
-	go r.relay(far, middle, to)
-	return relayed{near, far}, nil
-}
-
-func (r relaying) relay(from io.Reader, onward io.WriteCloser, peer netip.AddrPort) {
-	defer onward.Close()
-	buffer := make([]byte, 4096)
-	for {
-		n, err := from.Read(buffer)
-		for r.hosts.apart(r.Addr(), peer) {
-			time.Sleep(time.Second)
-		}
-		if err != nil {
-			return
-		}
-		_, _ = onward.Write(buffer[:n]) // the other relay notices a closed stream
-	}
 }
