@@ -102,13 +102,6 @@ func (c *Cluster) saveDisk(n *node) {
 	}
 }
 
-// saveHeard saves which messages a node has received. Only a clean stop does that.
-func (c *Cluster) saveHeard(n *node) {
-	if c.opts.KeepDisk && !n.hung {
-		n.heard, n.unclean = n.machine.HeardBefore(func(member.NodeID, member.Epoch) uint64 { return 0 }), false
-	}
-}
-
 // savePeers saves whom a running node knows. See [Options.InitialSync] for a node without a disk.
 func (c *Cluster) savePeers(n *node) {
 	n.former = formerOf(n.machine)

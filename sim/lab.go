@@ -162,7 +162,7 @@ func (l *Lab) Running() []*Node {
 // OnStart calls f for each node that runs, and for each that starts later, before its first event.
 // f can create the application of a node, like Config.Subscribe of the root package. If a node with a disk has
 // crashed, each handler of messages that f adds is first called with a marker for the messages that it has missed,
-// unless its last two runs have each ended within 15 s of receiving such a marker.
+// by the rules of Config.Subscribe.
 func (l *Lab) OnStart(f func(n *Node)) {
 	l.onStart = append(l.onStart, f)
 	for _, n := range l.Running() {
@@ -188,9 +188,7 @@ func (l *Lab) Start(i int, contacts ...int) *Node {
 		}
 	}
 	n := &Node{lab: l, index: i}
-	if l.cluster.nodes[i].unclean {
-		n.marker = markerAfter(&l.nodes[i].marker)
-	}
+	n.openSubscriptions(l.cluster.nodes[i].unclean)
 	n.placed = placement.NewHook(n, placements{n})
 	l.nodes[i], l.cluster.nodes[i].app = n, n
 	l.cluster.boot(i, contacts)
@@ -208,7 +206,7 @@ func (l *Lab) Start(i int, contacts ...int) *Node {
 	for _, f := range l.onStart { // before the join, so that the members get the node's metadata together with its record
 		f(n)
 	}
-	n.marker.isOwed = false
+	n.subscriptions.areOpen = false
 	join()
 	return n
 }
@@ -224,7 +222,7 @@ func (l *Lab) Kill(i int) {
 	l.check(i)
 	if n := l.nodes[i]; n != nil && !n.closed {
 		n.closed, n.waiting, n.overdue = true, nil, nil
-		n.marker.end(l.Now())
+		n.leavePosition()
 		l.cluster.Kill(i)
 		l.changed = true
 	}

@@ -13,19 +13,32 @@ import (
 // acts as a member that was away, and not as a new one, which ignores all earlier broadcasts: it
 // gets those that others still keep, reports the rest as missed, and delivers none twice.
 //
-// A crash loses the messages that subscribers have not read. Reporting how many would take a disk write for each
-// message.
-//
 // The list is a [wire.Heard]. If it has the flag Baseline, it includes ended epochs and those of
 // this node, and the floor of an entry is how many broadcasts are still to be reported as missed.
 // Earlier releases write it without these, and read only the first entry of each member.
+//
+// The latest epoch of another member may have further entries, which release 0.10 skips. Those with runs continue the
+// first. If broadcasts are missing, two entries without runs follow: the last number that exists, and the last one
+// whose loss is not to be reported.
 
-// Unread returns how many broadcasts of a member's epoch were delivered, and have not reached the application.
-type Unread func(member.NodeID, member.Epoch) uint64
+// Unread says which broadcasts of a member's epoch were delivered, and have not reached the application.
+type Unread struct {
+	Seqs []uint64 // to be fetched again; those that cannot be are reported as missed
+	Lost uint64   // how many others are to be reported as missed
+	// Covered is the last number that a report to the application has stood for. Up to it, no loss is reported again.
+	Covered uint64
+}
+
+// EachLast calls visit with the last known number of each origin.
+func (dg *digests) EachLast(visit func(member.NodeID, member.Epoch, uint64)) {
+	for _, o := range dg.heard.origins {
+		visit(o.id, o.epoch, o.Top())
+	}
+}
 
 // AppendHeardBefore appends which broadcasts were heard, for [Config.Heard] when
 // this node starts again. The latest epochs come first.
-func (dg *digests) AppendHeardBefore(b []byte, unread Unread) []byte {
+func (dg *digests) AppendHeardBefore(b []byte, unread func(member.NodeID, member.Epoch) Unread) []byte {
 	if dg.met == member.Never && !dg.recalled {
 		return b // nothing is owed to a node that has never been a member
 	}
@@ -34,43 +47,68 @@ func (dg *digests) AppendHeardBefore(b []byte, unread Unread) []byte {
 	})
 	d, ended := dg.links.msg.digest.Begin(), &dg.heard.ended
 	next := ended.Len() - 1
-	missed := func(l dedup.Life) uint64 { return dg.unreported[l] + unread(l.ID, l.Epoch) }
+	unreadOf := func(l dedup.Life) Unread {
+		u := unread(l.ID, l.Epoch)
+		u.Lost += dg.unreported[l]
+		return u
+	}
+	listed := map[member.NodeID]bool{dg.cfg.ID: true} // a node never takes its own broadcasts
 	addEnded := func(after dedup.Life) {
 		for ; next >= 0 && ended.At(next).Compare(after) > 0; next-- {
 			e := ended.At(next)
-			d.AddEntry(&wire.HeardEntry{Origin: e.ID, Epoch: e.Epoch, Floor: min(missed(e.Life), e.Last), Base: e.Last})
+			u := unreadOf(e.Life).keep(func(uint64) bool { return false })
+			d.AddEntry(&wire.HeardEntry{Origin: e.ID, Epoch: e.Epoch, Floor: min(u.Lost, e.Last), Base: e.Last})
+			listed[e.ID] = true
 		}
 	}
 	for _, o := range origins {
 		addEnded(o.life())
 		if o.Top() > 0 {
-			done, lost := o.delivered(missed(o.life()))
-			d.Add(o.life(), &done, lost)
+			o.save(d, unreadOf(o.life()), !listed[o.id])
+			listed[o.id] = true
 		}
 	}
 	addEnded(dedup.Life{})
 	return d.Message(wire.Heard{Baseline: true}).AppendBody(b)
 }
 
-// delivered returns a copy of an origin's set that has only the broadcasts that must not come again.
-// Ordered ones that wait for earlier ones are not among them. The gaps are given up if the rest is
-// scattered, or if more are missed than fit into the floor. lost is the missed ones and those given up.
-func (o *origin) delivered(missed uint64) (done dedup.Set, lost uint64) {
-	var held []uint64
-	for b := o.oldest; b != nil && o.held > 0; b = b.next {
-		if b.ordered && !b.delivered && b.seq > o.Base() {
-			held = append(held, b.seq)
+// keep returns u with only the broadcasts that can be fetched again. It counts the others as lost.
+func (u Unread) keep(canFetch func(seq uint64) bool) Unread {
+	all := u.Seqs
+	u.Seqs = nil
+	for _, seq := range all {
+		if canFetch(seq) {
+			u.Seqs = append(u.Seqs, seq)
+		} else if seq > u.Covered {
+			u.Lost++
 		}
 	}
-	done = o.Without(held)
-	lost = missed
-	if !done.FitsDigest() || missed > done.Base() {
+	return u
+}
+
+// save adds the broadcasts of an origin to the list that must not come again. Unread ones are not among them, and nor are
+// ordered ones that wait for earlier ones. isLatest says that the origin may have further entries. The gaps are given up
+// if the rest does not fit, or if more are missed than fit into the floor.
+func (o *origin) save(d *dedup.Digest, u Unread, isLatest bool) {
+	u.Covered = min(max(u.Covered, o.excused), o.Top())
+	u = u.keep(func(seq uint64) bool { return isLatest && o.Has(seq) && o.Top()-seq < dedup.AheadMax })
+	for b := o.oldest; b != nil && o.held > 0; b = b.next {
+		if b.ordered && !b.delivered && b.seq > o.Base() {
+			u.Seqs = append(u.Seqs, b.seq)
+		}
+	}
+	done := o.Without(u.Seqs)
+	if fits := isLatest || done.FitsDigest(); !fits || u.Lost > done.Base() {
 		for hole, ok := done.NextHole(0, o.Top()); ok; hole, ok = done.NextHole(hole.To, o.Top()) {
-			lost += hole.To - hole.After
+			u.Lost += hole.To - hole.After
 		}
 		done.StartAt(o.Top())
 	}
-	return done, lost
+	d.AddWhole(o.life(), &done, u.Lost)
+	if isLatest && !done.Complete() {
+		d.AddEntry(&wire.HeardEntry{Origin: o.id, Epoch: o.epoch, Base: done.Top()})
+		d.AddEntry(&wire.HeardEntry{Origin: o.id, Epoch: o.epoch, Base: u.Covered})
+	}
 }
 
 // restore marks the broadcasts as heard that this node had heard before it was restarted.
@@ -83,7 +121,20 @@ func (dg *digests) restore(now member.Time, encoded []byte) {
 	if !before.Baseline {
 		dg.partial = make(map[member.NodeID]member.Epoch)
 	}
+	var topped *origin // the last one whose last number was read
 	for e := (wire.HeardEntry{}); before.Next(&e); {
+		if o := dg.heard.index[e.Origin]; o != nil && o.epoch == e.Epoch { // a further entry
+			switch {
+			case dedup.TopOf(&e) > e.Base:
+				o.LoadRuns(&e)
+			case o != topped:
+				o.RaiseTop(min(e.Base, o.Base()+dedup.AheadMax))
+				topped = o
+			default:
+				o.excused = e.Base
+			}
+			continue
+		}
 		dg.heard.restore(now, &e)
 		if dg.partial != nil {
 			dg.partial[e.Origin] = e.Epoch
@@ -93,9 +144,9 @@ func (dg *digests) restore(now member.Time, encoded []byte) {
 	}
 }
 
-// reportGaps reports the broadcasts as missed that were given up when the list was written. It is
-// called when a member arrives, since the application has subscribed by then.
-func (dg *digests) reportGaps() {
+// reportGaps reports the broadcasts as missed that were given up when the list was written, and begins to fetch
+// the missing ones. It is called when a member arrives, since the application has subscribed by then.
+func (dg *digests) reportGaps(now member.Time) {
 	if dg.unreported == nil {
 		return
 	}
@@ -103,6 +154,9 @@ func (dg *digests) reportGaps() {
 		dg.intake.miss(l, dg.unreported[l])
 	}
 	dg.unreported = nil
+	for _, o := range dg.heard.origins {
+		dg.repairs.expect(now, o, o.Top())
+	}
 }
 
 // restore adds an entry of the list. The latest epoch of each member counts as its present one,
@@ -110,7 +164,7 @@ func (dg *digests) reportGaps() {
 func (h *heard) restore(now member.Time, e *wire.HeardEntry) {
 	l, own := dedup.Life{Epoch: e.Epoch, ID: e.Origin}, e.Origin == h.cfg.ID
 	switch o := h.index[e.Origin]; {
-	case own && e.Epoch == h.cfg.Epoch, o != nil && o.epoch == e.Epoch:
+	case own && e.Epoch == h.cfg.Epoch:
 	case o == nil && !own:
 		h.index[e.Origin] = h.take(l)
 		h.index[e.Origin].startWith(e, now)

@@ -143,7 +143,7 @@ func TestASenderRemembersWhatNobodyGot(t *testing.T) {
 }
 
 // A node stops while every second broadcast is missing. Ordered ones that waited are delivered after
-// the restart. If there are too many gaps for the list, these are reported.
+// the restart. The list has room for more gaps than a digest.
 func TestGapsAtAStopAreNotLostSilently(t *testing.T) {
 	for _, c := range []struct {
 		pairs       int
@@ -153,7 +153,7 @@ func TestGapsAtAStopAreNotLostSilently(t *testing.T) {
 		{3, false, 3, 0},
 		{3, true, 6, 0},
 		{dedup.RunsMax + 4, true, 2 * (dedup.RunsMax + 4), 0},
-		{dedup.RunsMax + 4, false, 0, dedup.RunsMax + 4},
+		{dedup.RunsMax + 4, false, dedup.RunsMax + 4, 0},
 	} {
 		w := newCluster(t, 2)
 		sender, n := w.nodes[0], w.nodes[1]
@@ -194,4 +194,42 @@ func TestABroadcastThatWasEvictedEarlyIsReported(t *testing.T) {
 	late.expect(t, 1, 1)
 }
 
-func allRead(member.NodeID, member.Epoch) uint64 { return 0 }
+func allRead(member.NodeID, member.Epoch) Unread { return Unread{} }
+
+func TestUnreadBroadcastsAreFetchedOrReported(t *testing.T) {
+	const count = 3 * wire.RunsMax // every second one is unread, so that one entry cannot list the rest
+	for _, c := range []struct {
+		name        string
+		away        time.Duration
+		covered     uint64
+		originGone  bool
+		got, missed int
+	}{
+		{name: "retained", away: time.Second, got: count / 2},
+		{name: "retained and covered", away: time.Second, covered: count, got: count / 2},
+		{name: "expired", away: 5 * time.Minute, missed: count / 2},
+		{name: "expired and partly covered", away: 5 * time.Minute, covered: count - 10, missed: 5},
+		{name: "known to nobody else", away: time.Second, originGone: true, missed: count / 2},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := newCluster(t, 2)
+			n, u := w.nodes[1], Unread{Covered: c.covered}
+			for i := range count {
+				if seq := w.publish(0, "payload", false); i%2 == 1 {
+					u.Seqs = append(u.Seqs, seq)
+				}
+			}
+			w.runFor(time.Second)
+			heard := n.AppendHeardBefore(nil, func(member.NodeID, member.Epoch) Unread { return u })
+			n.dead = true
+			w.runFor(c.away)
+			if c.originGone {
+				w.restart(w.nodes[0], nil, w.add(2, n.view))
+			}
+			n.dead = false
+			w.restart(n, heard, w.nodes[0])
+			w.runFor(2 * time.Minute)
+			n.expect(t, c.got, c.missed)
+		})
+	}
+}

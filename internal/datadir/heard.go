@@ -10,8 +10,8 @@ import (
 )
 
 // heardFile, in the data directory, lists the messages that the node had received when it stopped.
-// It exists only between a stop and the next start. After a crash there is none: nobody knows then
-// which messages were delivered last, and none may be delivered twice.
+// It exists between a stop and the next start, and for a moment after a loss report. After any other crash there is
+// none, since nobody knows which messages were delivered last.
 const heardFile = "heard"
 
 // takeHeard reads the file and removes it; nil if there is none, or it is damaged.
@@ -31,13 +31,15 @@ func (d *Dir) takeHeard() []byte {
 	return nil
 }
 
-// saveHeard writes the file. The node must have been closed.
+// saveHeard writes the file, or removes it if heard is nil.
 func (d *Dir) saveHeard(heard []byte) error {
+	name := filepath.Join(d.cfg.Dir, heardFile)
 	if heard == nil {
+		_ = os.Remove(name) // there is seldom one, and an outdated one only repeats messages
 		return nil
 	}
 	heard = binary.BigEndian.AppendUint32(heard, crc32.ChecksumIEEE(heard))
-	return os.WriteFile(filepath.Join(d.cfg.Dir, heardFile), heard, 0o600)
+	return os.WriteFile(name, heard, 0o600)
 }
 
 // wasRunning reports whether the last run has ended without closing the directory, which removes the fence. A node that has never met a member

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -11,7 +12,7 @@ import (
 	. "github.com/hearsay-gossip/hearsay"
 )
 
-func TestMessagesThatAreUnreadAtAStopAreReportedAfterIt(t *testing.T) {
+func TestMessagesThatAreUnreadAtAStopComeAfterIt(t *testing.T) {
 	reads := func(ctx context.Context, n *Node) { n.Handle(ctx, "t", func(context.Context, Message) {}) }
 	hangs := func(ctx context.Context, n *Node) {
 		n.Handle(ctx, "t", func(ctx context.Context, _ Message) { <-ctx.Done() })
@@ -29,14 +30,16 @@ func TestMessagesThatAreUnreadAtAStopAreReportedAfterIt(t *testing.T) {
 		subscribe func(context.Context, *Node)
 		signal    bool          // the context ends before the messages come
 		runsOn    time.Duration // after them
-		want      int
+		want      string        // the numbers of the messages of the next run, and its reports
 	}{
-		{"all are read", reads, false, time.Second, 0},
-		{"all are read from a channel", drains, false, time.Second, 0},
-		{"the handler is busy with the first", hangs, false, 2 * time.Minute, 2},
-		{"nobody reads the channel", func(ctx context.Context, n *Node) { n.MessageChannel(ctx, "t") }, false, time.Second, 3},
-		{"after a signal", reads, true, time.Second, 3},
-		{"unsubscribed long before", reads, true, 2 * time.Minute, 0},
+		{"all are read", reads, false, time.Second, ""},
+		{"all are read from a channel", drains, false, time.Second, ""},
+		{"the handler is busy with the first", hangs, false, time.Second, "3 4 "},
+		{"the rest has expired", hangs, false, 2 * time.Minute, "missed 2 "},
+		{"another handler has read them", func(ctx context.Context, n *Node) { reads(ctx, n); hangs(ctx, n) }, false, time.Second, "missed 2 "},
+		{"nobody reads the channel", func(ctx context.Context, n *Node) { n.MessageChannel(ctx, "t") }, false, time.Second, "1 3 4 "},
+		{"after a signal", reads, true, time.Second, "1 3 4 "},
+		{"unsubscribed long before", reads, true, 2 * time.Minute, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -55,16 +58,16 @@ func TestMessagesThatAreUnreadAtAStopAreReportedAfterIt(t *testing.T) {
 					}
 				}
 				time.Sleep(c.runsOn)
-				if got := missedAfterRestart(t, v, reader); got != c.want {
-					t.Errorf("missed %d, want %d", got, c.want)
+				if got := heardAfterRestart(t, v, reader); got != c.want {
+					t.Errorf("got %q, want %q", got, c.want)
 				}
 			})
 		})
 	}
 }
 
-// missedAfterRestart restarts node 2, and returns how many messages it then reports.
-func missedAfterRestart(t *testing.T, v *virtual, n *Node) (missed int) {
+// heardAfterRestart restarts node 2, and returns what it then receives.
+func heardAfterRestart(t *testing.T, v *virtual, n *Node) (got string) {
 	t.Helper()
 	if err := n.Shutdown(t.Context()); err != nil {
 		t.Fatal(err)
@@ -72,16 +75,18 @@ func missedAfterRestart(t *testing.T, v *virtual, n *Node) (missed int) {
 	v.start(2, func(cfg *Config) {
 		cfg.Heard = n.ExportHeard()
 		cfg.Subscribe = func(n *Node) {
-			n.Handle(t.Context(), "t", func(_ context.Context, m Message) {
-				if missed += m.Missed; m.Missed == 0 {
-					t.Errorf("%v came again", m.ID())
+			n.Handle(t.Context(), "", func(_ context.Context, m Message) {
+				if m.Missed > 0 {
+					got += fmt.Sprint("missed ", m.Missed, " ")
+				} else {
+					got += fmt.Sprint(m.Seq, " ")
 				}
 			})
 		}
 	})
 	time.Sleep(time.Minute)
 	synctest.Wait()
-	return missed
+	return got
 }
 
 // collect makes a node count the messages that it gets.

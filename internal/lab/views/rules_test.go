@@ -60,7 +60,7 @@ type debt struct {
 	text    string
 	sender  *program
 	inbox   *inbox
-	markers int // that the inbox had when the message was sent, including the omitted markers
+	markers int // that the inbox had when the message was sent
 }
 
 func newWorld(s story) *world {
@@ -170,7 +170,6 @@ func (w *world) do(s step) {
 			w.crashes[s.host]++
 		}
 		w.hosts.stop(p, s.verb)
-		p.inbox.noteEnd(p.Now())
 	}
 	w.noteStep()
 	w.wait(s.then)
@@ -182,7 +181,7 @@ func (w *world) start(host int) {
 		w.inboxes[host], w.crashes[host] = &inbox{got: map[string]bool{}, last: map[hearsay.MessageID]uint64{}}, 0
 	}
 	if w.isLost[host] {
-		w.inboxes[host].noteStart()
+		w.inboxes[host].noteCrash()
 	}
 	w.programs[host] = &program{w: w, host: host, inbox: w.inboxes[host]}
 	w.hosts.start(w.programs[host])
@@ -340,7 +339,7 @@ func (w *world) owe(sender *program, text string) {
 		isMember := p != nil && p.ready.Load()
 		if isMember || (p == nil && w.restarts == withDisk) {
 			in.mu.Lock()
-			w.debts = append(w.debts, debt{text, sender, in, in.markers + in.omitted})
+			w.debts = append(w.debts, debt{text, sender, in, in.markers})
 			in.mu.Unlock()
 		}
 	}
@@ -352,14 +351,14 @@ func (w *world) checkMessages() {
 		var lacking []string
 		for _, d := range w.debts {
 			senderRuns := w.programs[d.sender.host] == d.sender
-			if d.inbox == p.inbox && senderRuns && !p.inbox.got[d.text] && p.inbox.markers+p.inbox.omitted == d.markers {
+			if d.inbox == p.inbox && senderRuns && !p.inbox.got[d.text] && p.inbox.markers == d.markers {
 				lacking = append(lacking, d.text)
 			}
 		}
 		if len(lacking) > p.inbox.missed {
-			p.breach("a node gets each message or a marker, unless its last two runs each ended within 15 s of a marker", "it lacks", lacking, "and was told of", p.inbox.missed)
+			p.breach("a node gets each message or a marker", "it lacks", lacking, "and was told of", p.inbox.missed)
 		}
-		if p.inbox.markers > w.crashes[p.host] {
+		if p.inbox.markers > 2*w.crashes[p.host] { // a late join brings a second one
 			p.breach("only a crash causes a marker without an origin", p.inbox.markers, "markers after", w.crashes[p.host], "crashes")
 		}
 		p.inbox.mu.Unlock()

@@ -55,6 +55,26 @@ func (d *Digest) Add(l Life, s *Set, floor uint64) {
 	d.entries = wire.AppendHeardEntry(d.entries, &e, n)
 }
 
+// AddWhole is Add for a list that is saved and not sent. It lists the whole set, in as many entries as that takes. Each
+// further entry has runs, and its base is only where these begin.
+func (d *Digest) AddWhole(l Life, s *Set, floor uint64) {
+	e := wire.HeardEntry{Origin: l.ID, Epoch: l.Epoch, Floor: min(floor, s.base), Base: s.base}
+	for run, more := s.nextHeard(s.base); ; {
+		d.runs = d.runs[:0]
+		n, last := 0, e.Base
+		for ; more && n < wire.RunsMax; run, more = s.nextHeard(run.To) {
+			d.runs, last = wire.AppendRun(d.runs, last, run), run.To
+			n++
+		}
+		e.Above = wire.NewRuns(d.runs, e.Base)
+		d.entries = wire.AppendHeardEntry(d.entries, &e, n)
+		if !more {
+			return
+		}
+		e.Floor, e.Base = 0, last
+	}
+}
+
 // AddEntry adds an entry without runs.
 func (d *Digest) AddEntry(e *wire.HeardEntry) {
 	d.entries = wire.AppendHeardEntry(d.entries, e, 0)

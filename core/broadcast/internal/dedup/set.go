@@ -6,7 +6,6 @@ package dedup
 
 import (
 	"math/bits"
-	"slices"
 
 	"github.com/hearsay-gossip/hearsay/wire"
 )
@@ -92,7 +91,12 @@ func (s *Set) StartAt(base uint64) {
 // Load replaces the numbers in the set by those that an entry of a digest lists.
 func (s *Set) Load(e *wire.HeardEntry) {
 	s.StartAt(e.Base)
-	for run := (wire.Run{}); e.Above.Next(&run) && run.To-s.base <= AheadMax; {
+	s.LoadRuns(e)
+}
+
+// LoadRuns adds the runs of an entry, as far as they are above the base and not too far ahead.
+func (s *Set) LoadRuns(e *wire.HeardEntry) {
+	for run := (wire.Run{}); e.Above.Next(&run) && run.After >= s.base && run.To-s.base <= AheadMax; {
 		for seq := run.After + 1; seq <= run.To; seq++ {
 			s.Mark(seq)
 		}
@@ -157,12 +161,21 @@ func (s *Set) Complete() bool { return s.base >= s.top }
 // Hash returns the contribution of an origin's set to a [wire.HeardRoot].
 func (s *Set) Hash(l Life) uint64 { return wire.HashHeard(l.ID, l.Epoch, s.base, s.first, s.above) }
 
-// Without returns a copy of the set that lacks some numbers, which must be marked and above the base.
+// Without returns a copy of the set that lacks some numbers. These must be in the set, and less than AheadMax below its top.
 func (s *Set) Without(seqs []uint64) Set {
-	rest := *s
-	rest.above = slices.Clone(s.above)
+	base := s.base
 	for _, seq := range seqs {
-		rest.above[(seq-s.first)/64] &^= 1 << (seq % 64)
+		base = min(base, seq-1)
+	}
+	rest := Set{top: s.top}
+	rest.StartAt(base)
+	for run, ok := (wire.Run{After: base, To: s.base}), true; ok; run, ok = s.nextHeard(run.To) {
+		for seq := run.After + 1; seq <= run.To; seq++ {
+			rest.Mark(seq)
+		}
+	}
+	for _, seq := range seqs {
+		rest.above[(seq-rest.first)/64] &^= 1 << (seq % 64)
 	}
 	return rest
 }
