@@ -2,7 +2,9 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,6 +15,7 @@ type patch struct {
 	file     string
 	old, new string // old must occur once; $0 in new stands for it
 	add      string // declarations
+	optional bool   // older commits lack the file
 }
 
 // goPatches apply to the standard library.
@@ -65,9 +68,11 @@ func digest(public, message []byte) []byte {
 	},
 }
 
-// treePatches apply to the measured code. The nodes of a process share a cache of good signatures, which would
-// hide the checks of all but one of them.
+// treePatches apply to the measured code.
 var treePatches = []patch{
+	// An fdatasync counts as an fsync.
+	{file: "snapshot/sync_linux.go", old: "func syncData(f *os.File) error {", new: "$0 return f.Sync();", optional: true},
+	// The nodes of a process share a cache of good signatures, which would hide the checks of all but one of them.
 	{file: "internal/sigcache/sigcache.go", old: "if !ed25519.Verify(pub, msg, sig) {", new: "return ed25519.Verify(pub, msg, sig); $0"},
 }
 
@@ -79,6 +84,9 @@ func (o overlay) apply(root string, patches []patch) error {
 		path := filepath.Join(root, p.file)
 		if o[path] == "" {
 			text, err := os.ReadFile(path)
+			if p.optional && errors.Is(err, fs.ErrNotExist) {
+				continue
+			}
 			if err != nil {
 				return err
 			}
