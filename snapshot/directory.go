@@ -44,7 +44,7 @@ func (s *directory) write(temp string, content func(io.Writer) error) error {
 	if err != nil {
 		return degraded("create", temp, err)
 	}
-	if err := content(f); err != nil {
+	if err := content(&paced{file: f}); err != nil {
 		return errors.Join(err, f.Close())
 	}
 	if err := f.Sync(); err != nil {
@@ -54,6 +54,24 @@ func (s *directory) write(temp string, content func(io.Writer) error) error {
 		return degraded("close", temp, err)
 	}
 	return nil
+}
+
+// paced syncs a file while it is written; see syncStep.
+type paced struct {
+	file     File
+	unsynced int
+}
+
+// Write implements [io.Writer].
+func (p *paced) Write(b []byte) (int, error) {
+	if p.unsynced >= syncStep {
+		if err := p.file.Sync(); err != nil {
+			return 0, err
+		}
+		p.unsynced = 0
+	}
+	p.unsynced += len(b)
+	return p.file.Write(b)
 }
 
 // encoding returns a function that writes the content of a snapshot.

@@ -230,7 +230,7 @@ func (l *Log) publishHeader(generation uint64) error {
 // publish writes a generation under a temporary name, and renames it durably.
 func (l *Log) publish(generation uint64, content func(io.Writer) error) error {
 	temp := name(generation) + tempSuffix
-	err := l.write(temp, func(w io.Writer) error { return content(&paced{file: w.(File)}) })
+	err := l.write(temp, content)
 	if err == nil {
 		if err = l.fs.Rename(l.path(temp), l.path(name(generation))); err != nil {
 			err = degraded("rename", temp, err)
@@ -244,24 +244,6 @@ func (l *Log) publish(generation uint64, content func(io.Writer) error) error {
 		return degraded("sync", l.dir, err)
 	}
 	return nil
-}
-
-// paced syncs a file while it is written; see syncStep.
-type paced struct {
-	file     File
-	unsynced int
-}
-
-// Write implements [io.Writer].
-func (p *paced) Write(b []byte) (int, error) {
-	if p.unsynced >= syncStep {
-		if err := p.file.Sync(); err != nil {
-			return 0, err
-		}
-		p.unsynced = 0
-	}
-	p.unsynced += len(b)
-	return p.file.Write(b)
 }
 
 // snapshot writes a snapshot, and then removes what is no longer needed.
