@@ -127,7 +127,7 @@ func publish(draft, path string) error {
 	if _, statErr := os.Lstat(path); statErr == nil {
 		return &fs.PathError{Op: "create", Path: path, Err: fs.ErrExist}
 	}
-	return os.Rename(draft, path)
+	return errno.Rename(draft, path)
 }
 
 // keyText reads the text of a key file word by word. It ignores what copying through a
