@@ -53,8 +53,8 @@ func (d *drawing) terms(w *Write) {
 	}
 }
 
-// plainWrites makes most writes that wait for no copies wait for their own disk, which is the default. The others
-// stand for those with NoSync. It also replaces half of the waits for one copy, which promise the same.
+// plainWrites gives the default waits to most writes that ask for no copies; the others stand for those with NoSync.
+// It also replaces half of the waits for one copy, so that power cuts hit plain writes of the library and of agents.
 func (d *drawing) plainWrites() {
 	for i := range d.s.Workload {
 		w := &d.s.Workload[i]
@@ -63,6 +63,7 @@ func (d *drawing) plainWrites() {
 			continue
 		}
 		if d.percent([]int{75, 50}[w.Copies]) {
+			w.Visible = w.Visible || (w.Copies == 1 && d.percent(50))
 			w.Sync, w.Copies = true, 0
 		}
 	}

@@ -66,7 +66,7 @@ type Write struct {
 	// A write or deletion of a shared fact waits until it has so many Copies, and with Visible as that of an agent does.
 	Copies  int  `json:"copies,omitempty"`
 	Visible bool `json:"visible,omitempty"`
-	// With Sync it waits for the disk of its node, as a plain write of the library does.
+	// With Sync it is a plain write: one of an agent if it is Visible, and else one of the library, which waits for its own disk.
 	Sync bool `json:"sync,omitempty"`
 	// Every is the time after which the act is repeated, until the horizon; 0: it happens once.
 	Every Duration `json:"every,omitempty"`

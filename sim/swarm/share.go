@@ -81,14 +81,18 @@ func (sh *sharing) write(slot int, act *Write) {
 	if e, exists := sh.c.Machine(slot).SharedSnapshot().Get(w.Key); exists && e.Dot() == dot {
 		sh.values.wrote(sh.history.running[slot], sh.history.wrote(slot, e), w.TTL)
 	}
-	if act.Sync && sh.s.Disks {
+	isAgents := act.Sync && act.Visible
+	switch {
+	case isAgents:
+		sh.settle(slot, w, dot)
+	case act.Sync && sh.s.Disks:
 		sh.sync(slot, w)
 	}
 	if act.Copies > 0 {
 		sh.calls[slot] = append(sh.calls[slot], call{write: w, dot: dot, copies: act.Copies})
 		sh.replicate(slot, w, &core.Replicate{Dot: dot, Members: act.Copies})
 	}
-	if act.Visible {
+	if act.Visible && !isAgents {
 		wait := new(core.Confirm)
 		sh.calls[slot] = append(sh.calls[slot], call{write: w, visible: wait})
 		sh.c.Step(slot, wait)
@@ -104,6 +108,28 @@ func (sh *sharing) sync(slot int, w *oracle.Write) {
 			sh.answered(slot, 1)
 		}
 	})
+}
+
+// plainDisks is for how many disks a plain write of an agent waits.
+const plainDisks = 2
+
+// settle waits for readers and disks at once, as a plain write of an agent does.
+func (sh *sharing) settle(slot int, w *oracle.Write, dot wire.Dot) {
+	wait, readers := &core.Replicate{Dot: dot, Members: plainDisks, Lenient: true}, new(core.Confirm)
+	wait.ThenConfirmed = func() { readers.Done, readers.Lacking = true, wait.Lacking }
+	sh.calls[slot] = append(sh.calls[slot], call{write: w, visible: readers})
+	sh.replicate(slot, w, wait)
+}
+
+// settled tells the oracle of such a wait that has succeeded. Any disk may stand in for that of the writer, but there must be one.
+func (sh *sharing) settled(slot int, w *oracle.Write, asked *claim) {
+	if !sh.s.Disks {
+		return
+	}
+	disks := max(asked.wait.Disks, 1)
+	sh.oracle.Saved(w, disks)
+	sh.durability.counts(asked, disks)
+	sh.answered(slot, disks)
 }
 
 // copiesWait is how long an agent waits for copies.
@@ -158,6 +184,8 @@ func (sh *sharing) stepped(slot int) {
 				warned = append(warned, sh.roster.indexOf(id))
 			}
 			sh.oracle.Answered(c.write, warned)
+		case c.saved != nil && c.saved.wait.Outcome == copies.Reached && c.saved.wait.Lenient:
+			sh.settled(slot, c.write, c.saved)
 		case c.saved != nil && c.saved.wait.Outcome == copies.Reached:
 			sh.replicated(slot, c.write, c.saved)
 		case c.saved != nil:
