@@ -46,7 +46,7 @@ const (
 // slowLimit returns how many slow requests run at once on a host. With more than one, the handler is a typed.Method.
 func slowLimit(host int) int { return 1 + host%2*2 }
 
-// answer returns the member's ID and the payload, and refuses the payloads that ask for an error.
+// answer returns the member's ID and the payload, unless the payload asks for an error or an empty answer.
 func (p *program) answer(text string) (string, error) {
 	all := &p.w.requests
 	all.mu.Lock()
@@ -56,7 +56,14 @@ func (p *program) answer(text string) (string, error) {
 	if strings.HasSuffix(text, "fails") {
 		return "", errors.New(text)
 	}
-	return fmt.Sprint(p.Self().ID, text), nil
+	return answerOf(p.Self().ID, text), nil
+}
+
+func answerOf(id member.NodeID, text string) string {
+	if strings.HasSuffix(text, "is empty") {
+		return ""
+	}
+	return fmt.Sprint(id, text)
 }
 
 // serveSlowly registers the slow handler when the node is ready, as most programs do.
@@ -124,7 +131,7 @@ func (p *program) request(ctx context.Context, to member.NodeID, topic, outcome 
 	p.RequestFunc(ctx, to, topic, []byte(text), func(answer []byte, err error) {
 		all.mu.Lock()
 		defer all.mu.Unlock()
-		isWrong := err == nil && strings.TrimSpace(string(answer)) != fmt.Sprint(to, text)
+		isWrong := err == nil && strings.TrimSpace(string(answer)) != answerOf(to, text)
 		switch took := p.Now().Sub(c.begun); {
 		case c.ended || took > hearsay.QueryTimeout:
 			p.breach("a request ends once, and by its deadline", text, "has ended after", took)
@@ -170,6 +177,7 @@ func (w *world) checkRequests() {
 	for _, from := range ready {
 		for _, to := range ready {
 			last[from.request(from.ctx, to.Self().ID, quickTopic, "works")] = nil
+			last[from.request(from.ctx, to.Self().ID, quickTopic, "is empty")] = nil
 			last[from.request(from.ctx, to.Self().ID, quickTopic, "fails")] = hearsay.ErrHandlerFailed
 		}
 	}
