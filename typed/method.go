@@ -14,7 +14,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/wire"
 )
 
-// defaultLimit keeps a handler that is serial inside, and takes 20 ms, well within the default timeout.
+// defaultLimit lets a handler that waits for one round trip of 10 ms answer 6,400 calls a second. A higher limit would
+// hold more arguments in memory, and let handlers that compute take more of the CPU from the node.
 const defaultLimit = 64
 
 // Method is a call from one member to another, with an argument of type In and a result of type Out. Declare it once, and
@@ -34,8 +35,8 @@ type Method[In, Out any] struct {
 	// order does not matter, so you can add one during a rolling upgrade.
 	Errors []error
 	// Limit is how many calls run at once on a node; 0 means 64. Further calls wait if they can still be answered in
-	// time, and fail with [hearsay.ErrHandlerBusy] if not. If the handler itself queues for something, such as a CPU or
-	// a connection to a database, choose a limit at which a call still ends well within its timeout.
+	// time, and fail with [hearsay.ErrHandlerBusy] if not. While the calls that run miss their deadlines, as when
+	// they compete for a CPU or a lock, the node runs fewer of them.
 	Limit int
 	// InCodec and OutCodec encode the argument and the result; nil means JSON. The bytes that Decode gets are shared, and
 	// must not be changed.

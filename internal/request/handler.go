@@ -44,10 +44,11 @@ type Handler struct {
 	// Run begins a job, which must later end with [Table.Finish] or [Table.Skip]. Run must not call the table.
 	Run func(*Job)
 
-	waiting      []*Job // empty unless running == Limit
+	waiting      []*Job // empty while running < limit()
 	bytes        int    // of waiting
 	running      int
 	lastStart    core.Time
+	throttle     throttle
 	pace         pace
 	refusing     effect.Timer // runs for overloadMemory after each refusal
 	firstRefusal core.Time    // since refusing was last stopped
@@ -63,6 +64,8 @@ type Job struct {
 	request   *served   // nil for a query
 	due       core.Time // when the answer must be ready; only for a request that waits
 	began     core.Time
+	changes   int // of the throttle, when the job began
+	company   int // the jobs of the handler that ran then, this one included
 	isWaiting bool
 }
 
@@ -70,6 +73,8 @@ type Job struct {
 func (j *Job) IsRequest() bool { return j.request != nil }
 
 func sizeOf(q *view.Question) int { return len(q.Topic) + len(q.Payload) }
+
+func (h *Handler) limit() int { return h.throttle.limit(h.Limit) }
 
 func (h *Handler) wants(topic string) bool {
 	return (h.Topic == "" || h.Topic == topic) && h.Context.Err() == nil
@@ -104,7 +109,7 @@ func (t *Table) admit(now core.Time, h *Handler, j *Job) bool {
 	j.handler = h
 	s := j.request
 	switch {
-	case h.running < h.Limit:
+	case h.running < h.limit():
 		t.start(now, j)
 	case !t.hasRoom(len(h.waiting), h.bytes, &j.Question) || (s != nil && !t.hasTime(now, j)):
 		t.noteShed(now, h)
@@ -134,7 +139,7 @@ func (t *Table) hasTime(now core.Time, j *Job) bool {
 
 	// The next run to end needs the rest of its usual time. If it is overdue, it may well take as long again.
 	turn := h.pace.turn()
-	wait := (turn - now.Sub(h.lastStart)).Abs() + time.Duration(len(h.waiting)/h.Limit)*turn
+	wait := (turn - now.Sub(h.lastStart)).Abs() + time.Duration(len(h.waiting)/h.limit())*turn
 	isOverloaded := h.refusing.Running(now) && now.Sub(h.firstRefusal) >= overloadMemory
 	if isOverloaded && len(h.waiting) >= reserve && wait > s.timeout/2 {
 		return false
@@ -168,24 +173,28 @@ func (t *Table) planReview(now core.Time, j *Job) {
 
 func (t *Table) start(now core.Time, j *Job) {
 	h := j.handler
-	if h.running == 0 {
-		h.pace.resume(now)
+	if h.running == 0 && now.Sub(h.pace.lastEnd) > paceMemory {
+		h.pace, h.throttle = pace{}, throttle{}
 	}
 	h.running++
 	if j.request != nil {
 		t.running++
 	}
-	h.lastStart, j.began = now, now
+	h.lastStart = now
+	j.began, j.company, j.changes = now, h.running, h.throttle.changes
 	h.Run(j)
 }
 
 // Finish ends a job with what its handler has returned, and keeps the payload. An answer that is too large counts as an
 // error. For a query it ignores both.
 func (t *Table) Finish(j *Job, payload []byte, err error) {
-	now := t.Now()
-	j.handler.pace.note(now, now.Sub(j.began))
+	now, h, s := t.Now(), j.handler, j.request
+	took := now.Sub(j.began)
+	h.pace.note(now, took)
+	if s != nil {
+		h.throttle.note(j, took)
+	}
 	t.release(now, j)
-	s := j.request
 	if s == nil || t.open[s.id] != s {
 		return
 	}
@@ -216,7 +225,7 @@ func (t *Table) release(now core.Time, j *Job) {
 // startWaiting starts as many jobs as the limit allows. If the handler has ended, it declines them all.
 func (t *Table) startWaiting(now core.Time, h *Handler) {
 	hasEnded := h.Context.Err() != nil
-	for len(h.waiting) > 0 && (hasEnded || h.running < h.Limit) {
+	for len(h.waiting) > 0 && (hasEnded || h.running < h.limit()) {
 		j := h.waiting[0]
 		h.waiting[0] = nil
 		h.waiting = h.waiting[1:]
@@ -243,7 +252,7 @@ func (j *Job) stopWaiting() {
 func (t *Table) reviewWaiting(now core.Time, h *Handler) {
 	ahead := 0
 	h.waiting = slices.DeleteFunc(h.waiting, func(j *Job) bool {
-		wait := time.Duration(ahead/h.Limit) * h.pace.usual()
+		wait := time.Duration(ahead/h.limit()) * h.pace.usual()
 		if j.request == nil || t.endsInTime(now.Add(wait), j) {
 			ahead++
 			t.planReview(now, j)

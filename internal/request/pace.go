@@ -41,13 +41,6 @@ func (p *pace) note(now core.Time, took time.Duration) {
 	}
 }
 
-// resume notes that an idle handler begins a run.
-func (p *pace) resume(now core.Time) {
-	if now.Sub(p.lastEnd) > paceMemory {
-		*p = pace{}
-	}
-}
-
 // usual returns the mean time of a run.
 func (p *pace) usual() time.Duration {
 	if p.runs < 2 {

@@ -186,3 +186,87 @@ func TestRetriesDoNotKeepAHandlerDownAfterAStall(t *testing.T) {
 		})
 	}
 }
+
+// The handler's capacity is that of a lock inside it, and not that of its limit.
+func TestAMethodWithABottleneckAnswersWhatItCan(t *testing.T) {
+	testsize.Medium(t)
+	for _, c := range []struct {
+		each          time.Duration
+		load          float64
+		ignoresCancel bool
+	}{{20 * time.Millisecond, 1.2, false}, {50 * time.Millisecond, 10, false}, {50 * time.Millisecond, 3, true}, {150 * time.Millisecond, 5, false}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				nodes, ctx := newVirtual(t).cluster(2), t.Context()
+				lock := make(chan struct{}, 1)
+				serveWork(ctx, nodes[1], 64, func(ctx context.Context) error {
+					if c.ignoresCancel {
+						ctx = context.WithoutCancel(ctx)
+					}
+					select {
+					case lock <- struct{}{}:
+						defer func() { <-lock }()
+						return taking(c.each)(ctx)
+					case <-ctx.Done():
+						return ctx.Err()
+					}
+				})
+				const learning, span = 15 * time.Second, 30 * time.Second
+				var early, answered, timeouts atomic.Int32
+				var calls sync.WaitGroup
+				for begun := time.Now(); time.Since(begun) < learning+span; time.Sleep(time.Duration(float64(c.each) / c.load)) {
+					calls.Go(func() {
+						isEarly := time.Since(begun) < learning
+						switch _, err := askForWork(ctx, nodes[0], nodes[1], time.Second); {
+						case err == nil && isEarly:
+							early.Add(1)
+						case err == nil:
+							answered.Add(1)
+						case !isEarly && !errors.Is(err, ErrHandlerBusy):
+							timeouts.Add(1)
+						}
+					})
+				}
+				calls.Wait()
+				time.Sleep(10 * time.Second)
+				capacity := int32(span / c.each)
+				t.Logf("first %d of %d possible answers, then %d of %d, and %d timeouts", early.Load(), learning/c.each, answered.Load(), capacity, timeouts.Load())
+				if answered.Load() < capacity*9/10 || timeouts.Load() > capacity/100 {
+					t.Error("want 90% of the capacity, and next to no timeouts")
+				}
+			})
+		})
+	}
+}
+
+// These are the programs that a lower limit could hurt.
+func TestAMethodKeepsItsLimitUnlessItsCallsSlowEachOtherDown(t *testing.T) {
+	for name, takes := range map[string]func(call int, at time.Duration) time.Duration{
+		"long polls":              func(int, time.Duration) time.Duration { return 950 * time.Millisecond },
+		"half of the calls hang":  func(call int, _ time.Duration) time.Duration { return time.Duration(call%2) * time.Hour },
+		"all have hung for a bit": func(_ int, at time.Duration) time.Duration { return max(100*time.Millisecond, 8*time.Second-at) },
+		"slow ones have hung":     func(_ int, at time.Duration) time.Duration { return max(700*time.Millisecond, 3*time.Second-at) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				nodes, ctx, begun := newVirtual(t).cluster(2), t.Context(), time.Now()
+				var runs atomic.Int32
+				serveWork(ctx, nodes[1], 16, func(ctx context.Context) error { return taking(takes(int(runs.Add(1)), time.Since(begun)))(ctx) })
+				var callers sync.WaitGroup
+				for range 14 {
+					callers.Go(func() {
+						for time.Since(begun) < 12*time.Second {
+							_, err := askForWork(ctx, nodes[0], nodes[1], time.Second)
+							if at := time.Since(begun); errors.Is(err, ErrHandlerBusy) && at > 9*time.Second {
+								t.Errorf("%v at %v", err, at)
+								return
+							}
+							time.Sleep(50 * time.Millisecond)
+						}
+					})
+				}
+				callers.Wait()
+			})
+		})
+	}
+}
