@@ -39,7 +39,7 @@ func mustSucceed(t *testing.T, errs ...error) {
 func putFacts(t *testing.T, n *Node, from, to, size int) {
 	t.Helper()
 	for i := from; i < to; i++ {
-		_, err := n.Facts("app").Put(t.Context(), strconv.Itoa(i), strings.Repeat("v", size))
+		_, err := n.Facts("app").On(Terms{NoSync: true}).Put(t.Context(), strconv.Itoa(i), strings.Repeat("v", size))
 		mustSucceed(t, err)
 	}
 }
@@ -134,7 +134,7 @@ func TestAWriteAddsLittleToTheDisk(t *testing.T) {
 		before := size()
 		n = newVirtual(t).start(1, onDisk(dir))
 		putFacts(t, n, 0, 1, 100)
-		if mustSucceed(t, n.Sync(t.Context())); size() <= before || size() > before+1000 {
+		if mustSucceed(t, n.Sync(t.Context())); size() <= before || size() > before+4096 { // one block, with its filler
 			t.Errorf("the directory has grown from %d to %d bytes", before, size())
 		}
 	})
