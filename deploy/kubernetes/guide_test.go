@@ -110,26 +110,34 @@ func (o *operator) playDaemonSet() {
 	o.expelThirdNode()
 }
 
-// expelThirdNode takes the third node from all stories, which keep to the first two.
+// expelThirdNode follows the guide. It then lets the expelled agent start again, with the new Secret.
 func (o *operator) expelThirdNode() {
 	agents := o.agents()
 	member := agents[slices.IndexFunc(agents, func(pod corev1.Pod) bool { return pod.Spec.NodeName == "node1" })]
-	pod := "pod=" + member.Name + "\n"
+	awaitKeyProblems := func(want ...string) {
+		o.await(func() error {
+			var problems []struct{ Code string }
+			err := o.read(&member, "/v1/hearsay/problems", &problems)
+			var got []string
+			for _, p := range problems {
+				if strings.HasPrefix(p.Code, "key") || p.Code == "expulsion-unfinished" {
+					got = append(got, p.Code)
+				}
+			}
+			if err == nil && !slices.Equal(got, want) {
+				err = fmt.Errorf("%s has the problems %q, want %q", member.Name, got, want)
+			}
+			return err
+		})
+	}
 	saveKey, _, _ := strings.Cut(o.guide("Replace the key"), "\n)\n")
 	old := o.keysInFile()
-	o.run(pod + saveKey + "\n)\n" + strings.ReplaceAll(o.guide("Expel a node"), "NODE", "node3"))
+	o.run("pod=" + member.Name + "\n" + saveKey + "\n)\n" + strings.ReplaceAll(o.guide("Expel a node"), "NODE", "node3"))
 	o.wantReplaced(old)
 	o.run("kubectl annotate pods --all --overwrite expelled=node3") // the kubelet then renews the secret
-	o.await(func() error {
-		var problems []struct{ Code string }
-		err := o.read(&member, "/v1/hearsay/problems", &problems)
-		for _, p := range problems {
-			if strings.HasPrefix(p.Code, "key") || p.Code == "expulsion-unfinished" {
-				err = fmt.Errorf("%s has the problem %s", member.Name, p.Code)
-			}
-		}
-		return err
-	})
+	awaitKeyProblems()
+	o.run("kubectl taint node node3 expelled-") // other stories may have volumes there
+	awaitKeyProblems("key-leaked")
 }
 
 // awaitInstances waits until each agent lists count instances of the application, and all of them pass.
