@@ -314,7 +314,7 @@ func TestStoredQueriesCoverAllZonesOfTheDefaultDatacenter(t *testing.T) {
 	a, b := w.agent("", "a", func(c *Config) { c.Zone = "A" }), w.agent("", "b", func(c *Config) { c.Zone = "B" })
 	a.write("PUT", "/v1/agent/service/register", `{"Name": "web", "Address": "10.0.0.1"}`, "200")
 	a.write("PUT", "/v1/agent/service/register", `{"Name": "site", "Address": "10.0.0.3"}`, "200")
-	a.resolves("site.query", "10.0.0.3")
+	a.resolves("site.service", "10.0.0.3")
 	b.reads("/v1/query", "200 []")
 	b.write("POST", "/v1/query", `{"Name": "site", "Service": {"Service": "web", "Failover": {"NearestN": 1}}}`, "200")
 	a.resolves("site.query", "10.0.0.1")
