@@ -38,15 +38,18 @@ func (f *feed) serve(ctx context.Context, listener net.Listener) error {
 		ClassifyDelta: func(r *cache.DeltaRequest) string { return r.GetTypeUrl() },
 		Caches:        map[string]cache.Cache{resource.ClusterType: f.clusters, resource.EndpointType: f.endpoints},
 	}
-	xds := server.NewServer(ctx, content, server.CallbackFuncs{
+	xds := server.NewServer(ctx, resending{content}, server.CallbackFuncs{
 		StreamRequestFunc: func(_ context.Context, _ int64, r *discovery.DiscoveryRequest) error {
 			if refusal := r.GetErrorDetail(); refusal != nil {
-				f.log.Warn("a proxy has rejected a response", "type", r.GetTypeUrl(), "err", refusal.GetMessage())
+				f.logRejection(r.GetTypeUrl(), refusal.GetMessage())
 				r.VersionInfo = f.prefix // without a version of this run, the cache would send the same again at once
 			}
 			return f.expect(r.GetTypeUrl(), r.GetResourceNames())
 		},
 		StreamDeltaRequestFunc: func(_ context.Context, _ int64, r *discovery.DeltaDiscoveryRequest) error {
+			if refusal := r.GetErrorDetail(); refusal != nil {
+				f.logRejection(r.GetTypeUrl(), refusal.GetMessage())
+			}
 			return f.expect(r.GetTypeUrl(), r.GetResourceNamesSubscribe())
 		},
 	}, sotw.WithOrderedADS())
@@ -64,6 +67,27 @@ func (f *feed) serve(ctx context.Context, listener net.Listener) error {
 		return fmt.Errorf("xds: %w", err)
 	}
 	return nil
+}
+
+func (f *feed) logRejection(kind, why string) {
+	f.log.Warn("a proxy has rejected a response", "type", kind, "err", why)
+}
+
+// resending sends a resource again when a proxy subscribes to it again. The incremental protocol requires that,
+// because the proxy may have dropped the resource.
+type resending struct{ cache.Cache }
+
+// CreateDeltaWatch implements [cache.Cache].
+func (c resending) CreateDeltaWatch(r *cache.DeltaRequest, sub cache.Subscription, to chan cache.DeltaResponse) (func(), error) {
+	sent := sub.ReturnedResources()
+	for _, name := range r.GetResourceNamesSubscribe() {
+		_, wasSent := sent[name]
+		_, isKept := r.GetInitialResourceVersions()[name] // from an earlier stream
+		if wasSent && !isKept {
+			sent[name] = "" // no resource has this version
+		}
+	}
+	return c.Cache.CreateDeltaWatch(r, sub, to)
 }
 
 // expect refuses unknown types of resources, with a text for the log of the proxy, and prepares the
