@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net/url"
 	"reflect"
@@ -92,6 +93,7 @@ func (r *round) worstChecks() map[string]api.AgentCheck {
 func (r *round) returnService(ctx context.Context, s *api.AgentService, worst api.AgentCheck, was string) (returned, error) {
 	status := cmp.Or(worst.Status, "passing")
 	c := returned{copyOf(s, backSource), r.returned[s.ID].reported}
+	c.registration = withOneKindOfPort(c.registration, r.theirs.self.Config.Version)
 	if s.Weights.Passing == 0 { // Consul refuses that
 		c.registration.Weights, status = nil, "critical"
 	}
@@ -118,6 +120,21 @@ func (r *round) returnService(ctx context.Context, s *api.AgentService, worst ap
 	}
 	c.reported = time.Now()
 	return c, r.reportBack(ctx, ownCheck+s.ID, status, worst.Output)
+}
+
+// withOneKindOfPort leaves out Port or Ports, since Consul refuses a registration with both. Named ports came with
+// Consul 1.22, so an older release gets the default port. The version is empty if the token may not read it.
+func withOneKindOfPort(s api.ServiceRegistration, consulVersion string) api.ServiceRegistration {
+	var major, minor int
+	_, err := fmt.Sscanf(consulVersion, "%d.%d", &major, &minor)
+	isOld := err == nil && major == 1 && minor < 22
+	switch {
+	case isOld:
+		s.Ports = nil
+	case len(s.Ports) > 0:
+		s.Port = 0
+	}
+	return s
 }
 
 // reportBack gives a TTL check of Consul a status.

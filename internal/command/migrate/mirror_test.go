@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"testing"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
 func TestOnlyAReportToConsulIsAMoveBack(t *testing.T) {
@@ -35,5 +37,18 @@ func TestFilesMayHaveChangedSinceConsulStarted(t *testing.T) {
 		t.Errorf("both have %q from files", got)
 	} else if tags := r.inFiles["added"].Tags; !slices.Equal(tags, []string{"replica"}) {
 		t.Errorf("the added file has the tags %q", tags)
+	}
+}
+
+func TestConsulGetsEitherPortOrPorts(t *testing.T) {
+	named := api.ServiceRegistration{Port: 80}
+	named.Ports = slices.Grow(named.Ports, 2)[:2]
+	for version, want := range map[string][2]int{"1.7.3": {80, 0}, "1.21.5+ent": {80, 0}, "1.22.0": {0, 2}, "2.0.0": {0, 2}, "": {0, 2}} {
+		if got := withOneKindOfPort(named, version); got.Port != want[0] || len(got.Ports) != want[1] {
+			t.Errorf("Consul %q gets the port %d and %d named ports, want %v", version, got.Port, len(got.Ports), want)
+		}
+		if got := withOneKindOfPort(api.ServiceRegistration{Port: 80}, version); got.Port != 80 {
+			t.Errorf("Consul %q does not get the only port", version)
+		}
 	}
 }
