@@ -272,6 +272,13 @@ func (p *page) tell(ctx context.Context, o order, kind trace.Kind, fits func(*se
 	if err != nil {
 		return outcome{}, err
 	}
+	instead := ""
+	if chosen := c.look(entry{}).nodes[i]; !works(&chosen) { // the reader has just killed or paused it
+		instead = name + " is not running, so "
+		if i, name, err = p.choose(order{}, fits); err != nil {
+			return outcome{}, err
+		}
+	}
 	node, running := c.node(i), c.running()
 	if node == nil || !slices.Contains(running, i) {
 		return outcome{}, fmt.Errorf("%s: %w", name, errDown)
@@ -284,11 +291,11 @@ func (p *page) tell(ctx context.Context, o order, kind trace.Kind, fits func(*se
 	ctx, cancel := context.WithTimeout(ctx, spreadBound)
 	defer cancel()
 	id, reached := c.trails.await(ctx, before, kind, c.places[i].identity.ID(), len(running))
-	spread := fmt.Sprintf("All %d nodes have it.", len(running))
+	spread := fmt.Sprintf("All %d running nodes have it.", len(running))
 	if reached < len(running) {
 		spread = fmt.Sprintf("%d of %d nodes have it so far. The others get it when they can be reached.", reached, len(running))
 	}
-	return outcome{Said: fmt.Sprintf("%s %s. %s", name, did, spread), Trail: id}, nil
+	return outcome{Said: fmt.Sprintf("%s%s %s. %s", instead, name, did, spread), Trail: id}, nil
 }
 
 // servicePort is the port of the first node's service. Nothing listens there.

@@ -83,6 +83,7 @@ func TestEachButtonDoesWhatItSays(t *testing.T) {
 	gone := c.journal.expect(others, seesDead([]member.NodeID{c.places[2].identity.ID()}))
 	do("kill", idOf(c, 2), "cleo has crashed")
 	awaitGoal(ctx, t, gone)
+	do("fact", idOf(c, 2), "cleo is not running, so ")
 	back := c.journal.expect(all, c.seesAlive(all))
 	do("restart", "{}", "cleo is back")
 	awaitGoal(ctx, t, back)
