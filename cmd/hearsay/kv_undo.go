@@ -257,7 +257,11 @@ func (c *kvRestoreCmd) printUndo(t *terminal, u undo, r *api.RestoreReport) {
 		flags = append(flags, "--unrevoke")
 	}
 	command := at.Command(slices.Concat([]string{"kv", "restore", cmdline.Here}, flags, []string{u.path})...)
-	fmt.Fprintf(t.stderr, "hearsay: the state before is saved; to go back to it: %s\n", command)
+	notice := "the state before is saved; "
+	if u.shown {
+		notice = ""
+	}
+	fmt.Fprintf(t.stderr, "hearsay: %sto go back to it: %s\n", notice, command)
 	if slices.Contains(at.Flags(), cmdline.Pipe) {
 		fmt.Fprintln(t.stderr, "hearsay: in place of PIPE, repeat what you have given to that flag, such as <(...)")
 	}
