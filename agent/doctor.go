@@ -39,9 +39,10 @@ func (a *Agent) startDoctor(node *hearsay.Config) {
 	resolver := node.Resolver
 	a.doctor = &doctor.Doctor{
 		Node: a.node, Disk: doctor.NewDisk(a.cfg.DataDir), Try: a.trials(node),
-		Seeds:    func(ctx context.Context) []doctor.Seed { return resolveSeeds(ctx, resolver, *a.seeds.Load(), false) },
-		Problems: func() []api.AgentProblem { return a.listProblems(true) },
-		Ended:    a.endedProblems, Recheck: a.recheck, Etcd: a.examineEtcd, OldEtcd: a.oldEtcdVersions,
+		Seeds:         func(ctx context.Context) []doctor.Seed { return resolveSeeds(ctx, resolver, *a.seeds.Load(), false) },
+		Problems:      func() []api.AgentProblem { return a.listProblems(true) },
+		InMaintenance: a.inMaintenance(),
+		Ended:         a.endedProblems, Recheck: a.recheck, Etcd: a.examineEtcd, OldEtcd: a.oldEtcdVersions,
 	}
 	if a.keys != nil {
 		a.doctor.Keys = a.keys.Status

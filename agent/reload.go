@@ -11,6 +11,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
+	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
@@ -91,7 +92,9 @@ func (a *Agent) recheckUntilValid() {
 		if err == nil {
 			return
 		}
-		a.reloadFaults.start.Store(new(err.Error()))
+		if !errors.Is(err, hang.ErrHung) { // that is a problem of its own, and says nothing about the settings
+			a.reloadFaults.start.Store(new(err.Error()))
+		}
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // hearsayFacts serves the shared facts: their changes, conflicts and lag.
@@ -110,7 +111,20 @@ func (h *hearsayFacts) conflicts(w http.ResponseWriter, r *http.Request) error {
 func (h *hearsayFacts) lag(w http.ResponseWriter, r *http.Request) error {
 	lag := lagOf(h.node)
 	lag.Members = seen(lag.Members, func(m api.MemberLag) bool { return callerOf(r).sees(acl.Node, m.Name) })
+	lag.Absent = seen(h.absent(), func(m api.Member) bool { return callerOf(r).sees(acl.Node, m.Name) })
 	return ok(w, lag)
+}
+
+// absent returns the listed members that get no writes now, and those that the agent has not met since its restart.
+func (h *hearsayFacts) absent() []api.Member {
+	listed, _ := h.listedMembers()
+	out := membersOf(seen(listed, func(m hearsay.Member) bool { return !m.Self && !m.Live() && m.Standing != member.Replaced }), nil)
+	for _, name := range h.agent.Describe().Unmet {
+		if _, known := h.node.Lookup(name); !known {
+			out = append(out, api.Member{Name: name, State: member.Dead.String()})
+		}
+	}
+	return out
 }
 
 func lagOf(node Node) api.Lag {

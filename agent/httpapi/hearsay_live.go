@@ -42,7 +42,7 @@ func (h *hearsaySelf) live(w http.ResponseWriter, r *http.Request) error {
 		defer tick.Stop()
 		for i := 0; ; i++ {
 			if i%pulseEvery == 0 {
-				send(titled{"pulse", h.pulse()})
+				send(titled{"pulse", h.pulse(callerOf(r))})
 			}
 			if m := told.changes(seen(h.node.Members(), callerOf(r).seesMember)); i == 0 || len(m.Members)+len(m.Gone) > 0 {
 				send(titled{"members", m})
@@ -59,12 +59,15 @@ func (h *hearsaySelf) live(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-func (h *hearsaySelf) pulse() api.Pulse {
+func (h *hearsaySelf) pulse(c *caller) api.Pulse {
+	if h.cfg.Journal != nil {
+		h.cfg.Journal.Use()
+	}
 	lag := lagOf(h.node)
 	lag.Members = []api.MemberLag{}
 	info := h.info()
 	info.FileServices = nil
-	return api.Pulse{Time: time.Now().UTC().Round(0), Info: info, Stats: statsOf(h.node.Stats()), Lag: lag}
+	return api.Pulse{Time: time.Now().UTC().Round(0), Info: info, Stats: statsOf(h.node.Stats()), Lag: lag, Hides: hiddenFrom(c)}
 }
 
 // toldMembers holds the last state of each member that was sent to the reader.

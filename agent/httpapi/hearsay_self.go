@@ -33,6 +33,7 @@ func (h *hearsaySelf) info() api.Info {
 	self, stats := h.node.Self(), h.node.Stats()
 	_, hidden := h.listedMembers()
 	info.Self, info.Problems = memberOf(&self), append([]api.AgentProblem{}, h.cfg.Problems(false)...)
+	info.Self.Maintenance = h.maintenance()[info.Self.ID]
 	info.Root, info.Health, info.Counts = rootOf(&stats), stats.Health, countsOf(&stats)
 	info.Counts.Dead -= hidden[member.Dead]
 	info.Counts.Left -= hidden[member.Left]

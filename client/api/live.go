@@ -18,6 +18,8 @@ type Pulse struct {
 	Info  Info      `json:"info"`
 	Stats Stats     `json:"stats"`
 	Lag   Lag       `json:"lag"` // without the members
+	// Hides has those of node, service, key and event of which the reader's token may not read all.
+	Hides []string `json:"hides,omitempty"`
 }
 
 // Rumors are some of the messages that have reached the agent since the last event.

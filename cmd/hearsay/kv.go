@@ -63,6 +63,9 @@ func (c *kvGetCmd) read(ctx context.Context, cl *client.Client) (kvEntry, error)
 			return found[0], nil
 		}
 	}
+	if c.JSON && err == nil {
+		return withOrigin(ctx, cl, entryOf(&pair)), nil
+	}
 	return entryOf(&pair), err
 }
 
@@ -212,6 +215,7 @@ type kvEntry struct {
 	Flags uint64    `json:"flags,omitempty"`
 	// Merged is set for a counter, a set or a register. Value has the same as text.
 	Merged *api.Merged `json:"merged,omitempty"`
+	origin
 }
 
 func entryOf(p *api.KVPair) kvEntry {

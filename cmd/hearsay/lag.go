@@ -7,6 +7,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
 type lagCmd struct{ reading }
@@ -25,11 +26,14 @@ func printLag(t *terminal, lag api.Lag) error {
 		fmt.Fprintf(t.stdout, "this agent is catching up: about %s still to come\n", counted(lag.Coming, "write"))
 	}
 	fmt.Fprintln(t.stdout, backlog(&lag))
+	if len(lag.Absent) > 0 {
+		fmt.Fprintln(t.stdout, "these members get no writes now, and may lack any: "+escape(absentees(lag.Absent)))
+	}
 	if lag.Problem != "" {
 		fmt.Fprintln(t.stdout, "problem: "+escape(lag.Problem))
 	}
 	if lag.MostSeconds > 0 {
-		fmt.Fprintf(t.stdout, "half of its writes reached all members within %s, and 99 %% within %s\n", seconds(lag.HalfSeconds), seconds(lag.MostSeconds))
+		fmt.Fprintf(t.stdout, "half of its writes reached all live members within %s, and 99 %% within %s\n", seconds(lag.HalfSeconds), seconds(lag.MostSeconds))
 	}
 	rows := [][]string{{"MEMBER", "MISSING HERE", "LAST IN SYNC"}}
 	for _, m := range lag.Members {
@@ -42,6 +46,9 @@ func printLag(t *terminal, lag api.Lag) error {
 		}
 		rows = append(rows, []string{m.Name, strconv.Itoa(m.Missing), inSync})
 	}
+	for _, m := range lag.Absent {
+		rows = append(rows, []string{m.Name, "?", "unknown (" + m.State + ")"})
+	}
 	return table(t.stdout, rows)
 }
 
@@ -51,9 +58,19 @@ func backlog(lag *api.Lag) string {
 	case len(lag.Members) == 0:
 		return "this agent knows no other live member, so only this agent has its writes"
 	case lag.Writes == 0:
-		return "all members have all writes of this agent"
+		return "all live members have all writes of this agent"
 	case lag.Writes == 1:
 		return "some members may lack 1 write of this agent, for " + seconds(lag.OldestSeconds)
 	}
 	return fmt.Sprintf("some members may lack %d writes of this agent, the first for %s", lag.Writes, seconds(lag.OldestSeconds))
+}
+
+// absentees names some members with their states. The table has all of them.
+func absentees(members []api.Member) string {
+	const namesMax = 5
+	names := make([]string, len(members))
+	for i := range members {
+		names[i] = members[i].Name + " (" + members[i].State + ")"
+	}
+	return plaintext.Some(names, namesMax)
 }

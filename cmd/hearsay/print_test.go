@@ -64,7 +64,7 @@ func TestAgo(t *testing.T) {
 
 func TestOneWriteIsNoPlural(t *testing.T) {
 	for writes, want := range []string{
-		"all members have all writes of this agent",
+		"all live members have all writes of this agent",
 		"some members may lack 1 write of this agent, for 2s",
 		"some members may lack 2 writes of this agent, the first for 2s",
 	} {

@@ -196,7 +196,7 @@ type maintOnCmd struct {
 
 func (c *maintOnCmd) Run(t *terminal) error {
 	return c.tell(t, "in maintenance: "+cmp.Or(c.ID, "this node"), func(ctx context.Context, cl *client.Client) error {
-		return cl.Maintain(ctx, c.ID, true, c.Reason)
+		return notAService(ctx, cl, c.ID, "on", cl.Maintain(ctx, c.ID, true, c.Reason))
 	})
 }
 
@@ -207,8 +207,23 @@ type maintOffCmd struct {
 
 func (c *maintOffCmd) Run(t *terminal) error {
 	return c.tell(t, "out of maintenance: "+cmp.Or(c.ID, "this node"), func(ctx context.Context, cl *client.Client) error {
-		return cl.Maintain(ctx, c.ID, false, "")
+		return notAService(ctx, cl, c.ID, "off", cl.Maintain(ctx, c.ID, false, ""))
 	})
+}
+
+// notAService explains the error about an unknown service whose ID is the name of a member.
+func notAService(ctx context.Context, cl *client.Client, id, verb string, err error) error {
+	if id == "" || client.ReasonOf(err) != api.ReasonNotFound {
+		return err
+	}
+	m, lookupErr := cl.Member(ctx, id)
+	switch {
+	case lookupErr != nil:
+		return err
+	case m.Self:
+		return fmt.Errorf("%q is this host, not a service; for the whole host, run \"hearsay maint %s\" without an ID", id, verb)
+	}
+	return fmt.Errorf("%q is a host, not a service of this agent; run \"hearsay maint %s\" without an ID on that host, or with --http for its agent", id, verb)
 }
 
 type drainCmd struct {
@@ -218,5 +233,7 @@ type drainCmd struct {
 }
 
 func (c *drainCmd) Run(t *terminal) error {
-	return c.tell(t, "draining: "+c.ID, func(ctx context.Context, cl *client.Client) error { return cl.Drain(ctx, c.ID, c.After) })
+	return c.tell(t, "draining: "+c.ID, func(ctx context.Context, cl *client.Client) error {
+		return notAService(ctx, cl, c.ID, "on", cl.Drain(ctx, c.ID, c.After))
+	})
 }

@@ -55,6 +55,8 @@ type Doctor struct {
 	Problems func() []api.AgentProblem    // of all agents
 	Keys     func() rotation.Status       // nil if traffic is plaintext
 	Ended    func() []api.EndedProblem    // may be nil
+	// InMaintenance returns the reasons of the members in maintenance mode. It may be nil.
+	InMaintenance func() map[member.NodeID]string
 	// Recheck returns why the next start of this agent would fail. It may be nil.
 	Recheck func() error
 	// Etcd tries this agent's etcd, and returns the cause of each fault. An empty cause is no fault. It may be nil.
@@ -92,7 +94,7 @@ func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 	reported := problemFindings(withoutRepeats(d.Problems(), findings))
 	findings = slices.Concat(findings, versionFindings(d.versions(members)), silentFindings(silent, links), reported)
 
-	notes := slices.Concat(seedNotes, etcdNotes(reports))
+	notes := slices.Concat(d.maintenanceNotes(members), seedNotes, etcdNotes(reports))
 	if len(sample) < len(members) {
 		notes = append(notes, fmt.Sprintf("Paths, clocks and disks were tried among a sample of %d of the %d members. Each run draws another one.", len(sample), len(members)))
 	}

@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/hang"
 	"github.com/hearsay-gossip/hearsay/internal/trial"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -36,6 +38,8 @@ type report struct {
 	Disk  DiskResult `json:"disk,omitzero"`
 	// Start is the first reason why the agent would not start again.
 	Start string `json:"start,omitempty"`
+	// StartUntried is set if the settings could not be read in time, which says nothing about the next start.
+	StartUntried bool `json:"start_untried,omitempty"`
 	// Etcd has the cause of each fault of the agent's etcd.
 	Etcd map[api.ProblemCode]string `json:"etcd,omitempty"`
 	// OldEtcd has the versions of the agent's etcd that should be upgraded.
@@ -118,7 +122,9 @@ func (d *Doctor) examine(ctx context.Context, sample []hearsay.Member) *report {
 	}
 	if d.Recheck != nil {
 		all.Go(func() {
-			if err := d.Recheck(); err != nil {
+			err := d.Recheck()
+			r.StartUntried = errors.Is(err, hang.ErrHung)
+			if err != nil && !r.StartUntried {
 				first, _, _ := strings.Cut(err.Error(), "\n")
 				r.Start = fmt.Sprintf("%.*s", startMax, first)
 			}

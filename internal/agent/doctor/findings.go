@@ -63,9 +63,13 @@ func silentFindings(names []string, links []link) []api.Finding {
 		"Run hearsay doctor on these hosts.")
 }
 
-// startFindings names the agents that run, but would not start again.
+// startFindings names the agents that run, but would not start again, and those of which that is not known.
 func startFindings(sample []hearsay.Member, reports []*report) (findings []api.Finding) {
+	var untried []string
 	for i, r := range reports {
+		if r != nil && r.StartUntried {
+			untried = append(untried, sample[i].Name)
+		}
 		if name := sample[i].Name; r != nil && r.Start != "" {
 			findings = append(findings, api.Finding{
 				Code: api.FindingCannotStart, Members: []string{name}, Cause: name + " would not start again: " + r.Start,
@@ -73,7 +77,8 @@ func startFindings(sample []hearsay.Member, reports []*report) (findings []api.F
 			})
 		}
 	}
-	return findings
+	return append(findings, about(untried, api.FindingNotTried, "the settings of %s were not checked, because reading them took too long",
+		"Run hearsay validate on these hosts.")...)
 }
 
 // etcdFindings joins the agents that have the same trouble with etcd.
