@@ -1,5 +1,7 @@
 // Requests to the agent that serves this page.
 
+import { askToken, offerToken, token, tokens } from "./token.js";
+
 /** The error of a request that the agent refused. */
 export class Refused extends Error {
 	/**
@@ -12,51 +14,11 @@ export class Refused extends Error {
 	}
 }
 
-const tokenKey = "hearsay-token";
-
 /** A bare path would inherit a password from the address of the page, and fetch refuses such a URL. */
-const site = globalThis.location?.origin ?? "";
-
-/** Asks for the token, until there is one. Several requests wait for one answer.
- * @type {Promise<void> | undefined} */
-let asking;
+const site = location.origin;
 
 /** The stream without which no page works. */
 const livePath = "/v1/hearsay/live";
-
-/** Whether that stream needs a token. Otherwise the reader may do without one, and look at other pages. */
-let liveRefused = false;
-
-/** Whether the reader has declined to give a token on this page. */
-let declined = false;
-globalThis.addEventListener?.("hashchange", () => { declined = false; });
-
-/** Asks for another token. */
-export function changeToken() {
-	return askToken("");
-}
-
-/** @param {string} why what is wrong with the last one */
-function askToken(why) {
-	asking ??= new Promise((resolve) => {
-		const dialog = /** @type {HTMLDialogElement} */ (document.getElementById("token"));
-		/** @type {HTMLElement} */ (dialog.querySelector("[role=alert]")).textContent = why;
-		const input = /** @type {HTMLInputElement} */ (dialog.querySelector("input"));
-		dialog.addEventListener("close", () => {
-			if (input.value && dialog.returnValue !== "cancel") {
-				sessionStorage.setItem(tokenKey, input.value.trim());
-			} else {
-				declined = true;
-			}
-			dialog.returnValue = "";
-			input.value = "";
-			asking = undefined;
-			resolve();
-		}, { once: true });
-		dialog.showModal();
-	});
-	return asking;
-}
 
 /**
  * @param {string} path
@@ -66,26 +28,20 @@ function askToken(why) {
  */
 export async function ask(path, signal, request) {
 	for (;;) {
-		const token = sessionStorage.getItem(tokenKey);
+		const sent = token();
 		// Authorization is left to the browser, which may have a password for a proxy.
-		const headers = { "X-Hearsay-Dashboard": "1", "X-Consul-Token": token ?? "" };
+		const headers = { "X-Hearsay-Dashboard": "1", "X-Consul-Token": sent };
 		const answer = await fetch(site + path, { ...request, signal, headers });
-		if (token || answer.status === 403) {
+		if (sent || answer.status === 403) {
 			/** @type {HTMLElement} */ (document.getElementById("change-token")).hidden = false;
-		}
-		if (path === livePath) {
-			liveRefused = answer.status === 403;
 		}
 		if (answer.ok) {
 			return answer;
 		}
 		const { error, reason = answer.headers.get("X-Hearsay-Reason") } = problemIn(await answer.text());
 		if (reason === "token_required" || (reason === "permission_denied" && path === livePath)) {
-			const mayAsk = request || liveRefused || !declined;
-			if (mayAsk && token === sessionStorage.getItem(tokenKey)) { // else another one was entered meanwhile
-				await askToken(!token ? "" : reason === "token_required" ? "This agent does not know that token." : error);
-			}
-			if ((!request && liveRefused) || token !== sessionStorage.getItem(tokenKey)) { // a change is not tried again without another token
+			const why = !sent ? "" : reason === "token_required" ? "This agent does not know that token." : error;
+			if (sent !== token() || await (request ? askToken : offerToken)(why)) { // another one may have been entered meanwhile
 				continue;
 			}
 		}
@@ -138,16 +94,18 @@ async function seen(signal) {
  *
  * @param {string} path
  * @param {AbortSignal} signal
- * @param {{ event: (name: string, data: any) => void, open?: () => void, lost?: () => void, refused?: (why: string) => void }} on
+ * @param {{ event: (name: string, data: any) => void, open?: () => void, lost?: (refusal: string) => void }} on
  * @param {number} [patience] after how many milliseconds without an event the stream counts as lost
  */
 export async function follow(path, signal, on, patience) {
 	for (let pause = 200; !signal.aborted; pause = Math.min(2 * pause, 5000)) {
 		await seen(signal);
-		const turn = new AbortController(); // until the page is left or hidden
+		const turn = new AbortController(); // until the page is left or hidden, or the token changes
+		tokens.addEventListener("change", () => turn.abort(), { signal: turn.signal });
 		signal.addEventListener("abort", () => turn.abort(), { signal: turn.signal });
 		document.addEventListener("visibilitychange", () => turn.abort(), { signal: turn.signal });
 		let timer = 0;
+		let refusal = "";
 		const expect = () => {
 			clearTimeout(timer);
 			timer = patience ? setTimeout(() => turn.abort(new TypeError("the agent is silent")), patience) : 0;
@@ -172,14 +130,12 @@ export async function follow(path, signal, on, patience) {
 			if (!silent && !(error instanceof Refused) && !(error instanceof TypeError)) { // TypeError: no connection
 				throw error;
 			}
-			if (error instanceof Refused) {
-				on.refused?.(error.message);
-			}
+			refusal = error instanceof Refused && error.status === 403 ? error.message : "";
 		} finally {
 			clearTimeout(timer);
 			turn.abort();
 		}
-		on.lost?.();
+		on.lost?.(refusal);
 		await new Promise((resolve) => setTimeout(resolve, pause));
 	}
 }
@@ -234,6 +190,10 @@ async function* events(body) {
 	}
 }
 
+/** The reasons for which the agent refuses reads that the page repeats. What they would renew is missing or old.
+ * @type {Map<object, string>} */
+export const refusals = new Map();
+
 /**
  * Calls a function now, and again a while after it has ended.
  *
@@ -242,12 +202,19 @@ async function* events(body) {
  * @param {() => Promise<void>} look
  */
 export async function repeat(every, signal, look) {
+	signal.addEventListener("abort", () => refusals.delete(look));
 	while (!signal.aborted) {
 		await seen(signal);
 		try {
 			await look();
+			refusals.delete(look);
 		} catch (error) {
-			if (!(error instanceof Refused) && !(error instanceof TypeError) && !signal.aborted) {
+			if (signal.aborted) {
+				return;
+			}
+			if (error instanceof Refused) {
+				refusals.set(look, error.message);
+			} else if (!(error instanceof TypeError)) { // TypeError: no connection
 				throw error;
 			}
 		}

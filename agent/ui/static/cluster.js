@@ -2,7 +2,7 @@
 
 import { follow } from "./agent.js";
 import { statusOf } from "./checks.js";
-import { followRegistrations } from "./registrations.js";
+import { setTime, since } from "./format.js";
 
 /** @typedef {import("./checks.js").Check} Check */
 
@@ -24,6 +24,7 @@ import { followRegistrations } from "./registrations.js";
  * @property {boolean} [flapping]
  * @property {string} [degraded]
  * @property {boolean} [held]
+ * @property {boolean} [replaced]
  * @property {boolean} self
  */
 
@@ -42,27 +43,24 @@ import { followRegistrations } from "./registrations.js";
  * @property {string} time
  * @property {{ self: Member, cluster: string, health: number, counts: Record<string, number>, missing: number, held: number,
  *   deaf_seconds: number, clock_ahead_seconds: number, wrong_clocks?: { id: string, name: string, ahead_seconds: number }[],
- *   ready: boolean, shared_facts: number, problems: AgentProblem[], build: { version: string }, demo?: boolean,
+ *   ready: boolean, not_ready?: string, stale_cause?: string, shared_facts: number, problems: AgentProblem[], build: { version: string }, demo?: boolean,
  *   datacenter?: string, links?: { datacenter: string, gateway: string, state: string, rtt_seconds: number, problem?: string }[] }} info
  * @property {{ hot_rumors: number, datagrams: Traffic, frames: Traffic, probes: number, probe_failures: number,
  *   drops: Record<string, number> }} stats
  * @property {{ facts: number, writes: number, oldest_seconds: number, half_seconds: number, most_seconds: number, problem?: string }} lag
+ * @property {Kind[]} [hides] those of which the token may not read all
  */
+
+/** @typedef {"node" | "service" | "key" | "event"} Kind */
 
 /** @typedef {{ topic: string, origin: string, hops: number }} Rumor */
 
-/** @typedef {{ time: string, kind: string, member?: Member, by?: string, reason?: string, text?: string, mood?: string }} News */
-
-/** The events that lead to each state. */
-const kinds = { alive: "recovered", suspect: "suspected", dead: "died", left: "left" };
-const newsMax = 300;
 /** How many pulses are kept: five minutes. */
 const pulsesMax = 300;
 
 /**
  * Cluster keeps what the stream tells. It dispatches "members" and "pulse" when these have changed,
- * "checks" when a page has read the failing checks, "registration" with news of a service,
- * "rumors" with some messages that have come, and "link" when the agent is lost or back.
+ * "checks" when a page has read the failing checks, "rumors" with some messages that have come, and "link" when the agent is lost or back.
  *
  * @extends {EventTarget}
  */
@@ -73,18 +71,17 @@ export class Cluster extends EventTarget {
 	 * @type {Pulse[]} */
 	pulses = [];
 	linked = false;
+	/** Why the agent refuses the stream, if it does. */
+	refusal = "";
 	/** The checks that do not pass, by the name of their node; undefined while they are not known.
 	 * @type {Map<string, Check[]> | undefined} */
 	failing;
 	/** What a demonstration adds to the page of the cluster.
 	 * @type {HTMLElement | undefined} */
 	exhibit;
-	/** While it is not aborted, the catalogue is followed.
-	 * @type {AbortSignal | undefined} */
-	#registrations;
-	/** What became of members and services, the latest at the end.
-	 * @type {News[]} */
-	news = [];
+	/** The members that "hearsay members" lists, by ID. It drops those that left long ago, and has the versions.
+	 * @type {Map<string, Member>} */
+	listed = new Map();
 	/** Members that the stream has told since it was opened; undefined once it has told all.
 	 * @type {Set<string> | undefined} */
 	#fresh;
@@ -99,13 +96,14 @@ export class Cluster extends EventTarget {
 		return follow("/v1/hearsay/live", signal, {
 			open: () => {
 				this.#fresh = new Set();
-				this.#link(true);
+				this.#link(true, "");
 			},
-			lost: () => this.#link(false),
+			lost: (refusal) => this.#link(false, refusal),
 			event: (name, data) => {
 				if (name === "members") {
 					this.#learn(data);
 				} else if (name === "pulse") {
+					setTime(data.time, true);
 					this.pulses.push(data);
 					this.pulses.splice(0, this.pulses.length - pulsesMax);
 				}
@@ -116,37 +114,64 @@ export class Cluster extends EventTarget {
 
 	/**
 	 * @param {Member} m
-	 * @returns {Check[]} its checks that do not pass, the worst first. A dead member has none: its death says it all.
+	 * @returns {Check[]} its checks that do not pass, the worst first. A member that is gone has none: its state says it all.
 	 */
 	checksOf(m) {
-		return m.state !== "dead" && !m.unreachable && this.failing?.get(m.name) || [];
+		return isLive(m) && !m.unreachable && this.failing?.get(m.name) || [];
 	}
 
-	/** Adds the changes of services to the news. The agent sends all instances of a service for each, so only some pages ask for it.
-	 * @param {AbortSignal} signal */
-	followRegistrations(signal) {
-		if (this.#registrations?.aborted !== false) {
-			this.#registrations = signal;
-			followRegistrations(signal, (news) => {
-				this.news.push(news);
-				this.news.splice(0, this.news.length - newsMax);
-				this.dispatchEvent(new CustomEvent("registration", { detail: news }));
-			});
-		}
+	/** @param {Member} m */
+	moodOf(m) {
+		return moodOf(m, this.failing ? this.checksOf(m) : null);
 	}
 
-	/** @param {boolean} linked */
-	#link(linked) {
-		if (this.linked !== linked) {
-			this.linked = linked;
-			this.dispatchEvent(new Event("link"));
+	/** @returns {Member[]} the members that have left lately, and whose names nobody has taken */
+	get departed() {
+		return [...this.members.values()].filter((m) => m.state === "left" && !m.replaced && this.listed.has(m.id));
+	}
+
+	/**
+	 * @param {Kind} kind
+	 * @returns {boolean} whether the token may keep some from the reader
+	 */
+	hides(kind) {
+		return this.pulse?.hides?.includes(kind) ?? false;
+	}
+
+	/**
+	 * @param {Kind[]} kinds of which a list is made
+	 * @param {string} certain what to say if the list is known to be empty
+	 * @returns {string} what to say about the empty list
+	 */
+	none(kinds, certain) {
+		if (!this.pulse) {
+			return "Loading";
 		}
+		if (kinds.some((kind) => this.hides(kind))) {
+			return "Nothing is listed, but your token may hide entries here.";
+		}
+		return this.pulse.info.stale_cause ? "Nothing is listed, but this agent's data may be out of date." : certain;
+	}
+
+	/**
+	 * @param {boolean} linked
+	 * @param {string} refusal
+	 */
+	#link(linked, refusal) {
+		if (linked && !this.linked && this.pulse) { // they are from before the gap
+			this.failing = undefined;
+		}
+		if (!linked && this.pulse) {
+			setTime(this.pulse.time, false);
+		}
+		this.linked = linked;
+		this.refusal = refusal;
+		this.dispatchEvent(new Event("link"));
 	}
 
 	/** @param {{ members: Member[], gone: string[], more: number }} news */
 	#learn(news) {
 		for (const m of news.members) {
-			this.#note(this.members.get(m.id), m);
 			this.members.set(m.id, m);
 			this.#fresh?.add(m.id);
 		}
@@ -160,17 +185,6 @@ export class Cluster extends EventTarget {
 				}
 			}
 			this.#fresh = undefined;
-		}
-	}
-
-	/**
-	 * @param {Member | undefined} before
-	 * @param {Member} now
-	 */
-	#note(before, now) {
-		if (before ? before.state !== now.state : now.state !== "alive") {
-			this.news.push({ time: now.since, kind: kinds[now.state], member: now, by: now.accuser, reason: now.state === "dead" ? "no member could reach it" : "goodbye" });
-			this.news.splice(0, this.news.length - newsMax);
 		}
 	}
 
@@ -207,18 +221,32 @@ export class Cluster extends EventTarget {
 	}
 }
 
-/** How a member may look, the worst last. Each is a class that has a colour. */
-export const moods = /** @type {const} */ (["alive", "maintenance", "degraded", "warning", "suspect", "critical", "dead"]);
-
-/** @typedef {typeof moods[number] | "left"} Mood */
+/** @param {Member} m */
+export const isLive = (m) => m.state === "alive" || m.state === "suspect";
 
 /**
  * @param {Member} m
- * @param {Check[]} [failing] its checks that do not pass, the worst first
+ * @returns {string} such as "dead for 20 s" or "left 20 s ago"
+ */
+export function stateOf(m) {
+	return !m.id ? "not met since this agent started" : m.state === "left" ? `left ${since(m.since)} ago` : `${m.state} for ${since(m.since)}`;
+}
+
+/** How a member may look, the worst last. Each is a class that has a colour. */
+export const moods = /** @type {const} */ (["alive", "unknown", "left", "maintenance", "degraded", "warning", "suspect", "critical", "dead"]);
+
+/** @typedef {typeof moods[number]} Mood */
+
+/**
+ * @param {Member} m
+ * @param {Check[] | null} [failing] its checks that do not pass, the worst first; null if they are not known
  * @returns {Mood} the worse of what gossip and its checks say of a member
  */
 export function moodOf(m, failing = []) {
 	const own = m.state === "alive" && (m.degraded || m.flapping || m.conflict) ? "degraded" : m.state;
+	if (!failing) {
+		return own === "alive" ? "unknown" : own;
+	}
 	const worst = failing.length > 0 ? statusOf(failing[0]) : "passing";
 	return own === "left" || worst === "passing" || moods.indexOf(own) > moods.indexOf(worst) ? own : worst;
 }
@@ -230,7 +258,7 @@ const names = new Intl.Collator("en", { numeric: true });
  * @returns {(a: Member, b: Member) => number} the order of members: the worst first, then by name
  */
 export function byMood(cluster) {
-	const rank = (/** @type {Member} */ m) => /** @type {readonly Mood[]} */ (moods).indexOf(moodOf(m, cluster.checksOf(m)));
+	const rank = (/** @type {Member} */ m) => moods.indexOf(cluster.moodOf(m));
 	return (a, b) => rank(b) - rank(a) || names.compare(a.name, b.name);
 }
 
@@ -242,6 +270,7 @@ export function byMood(cluster) {
 export function troubleOf(m, all) {
 	const accuser = all.get(m.accuser ?? "")?.name;
 	switch (true) {
+	case m.state === "left": return "It has left the cluster.";
 	case m.unreachable: return "No member can reach this node. It may be dead, or behind a partition.";
 	case m.state === "suspect": return accuser ? `${accuser} could not reach it.` : "It could not be reached.";
 	case m.held: return "It became unreachable together with many other members, possibly because of a partition.";
@@ -261,7 +290,7 @@ export function troubleOf(m, all) {
 export function present(all) {
 	const living = new Set();
 	for (const m of all.values()) {
-		if (m.state === "alive" || m.state === "suspect") {
+		if (isLive(m)) {
 			living.add(m.name);
 		}
 	}

@@ -2,6 +2,7 @@
 
 import { ask, Refused } from "./agent.js";
 import { fill, h } from "./dom.js";
+import { parameter, setParameter } from "./view.js";
 
 /**
  * @param {string} status
@@ -28,7 +29,22 @@ export function terms(rows) {
 }
 
 /**
- * Finder is a search field beside a button for each status.
+ * @param {string} label
+ * @param {string} placeholder
+ * @param {() => void} changed
+ * @returns {HTMLInputElement} a search field whose text is part of the address
+ */
+export function searchField(label, placeholder, changed) {
+	const field = h("input", { type: "search", "aria-label": label, placeholder, value: parameter("search") });
+	field.addEventListener("input", () => {
+		setParameter("search", field.value);
+		changed();
+	});
+	return field;
+}
+
+/**
+ * Finder is a search field beside a button for each status. Both are part of the address.
  *
  * @template Item
  */
@@ -41,16 +57,17 @@ export class Finder {
 	 * @param {string} label of the search field
 	 * @param {string} placeholder
 	 * @param {string[]} statuses
-	 * @param {string} chosen the status to begin with; any other text stands for all
 	 * @param {() => void} changed
 	 */
-	constructor(label, placeholder, statuses, chosen, changed) {
+	constructor(label, placeholder, statuses, changed) {
+		const chosen = parameter("status");
 		this.#status = statuses.includes(chosen) ? chosen : "all";
-		this.#search = h("input", { type: "search", "aria-label": label, placeholder, oninput: changed });
+		this.#search = searchField(label, placeholder, changed);
 		this.#buttons = ["all", ...statuses].map((status) => h("button", {
 			type: "button", class: `chip ${status}`, name: status,
 			onclick: () => {
 				this.#status = status;
+				setParameter("status", status === "all" ? "" : status);
 				changed();
 			},
 		}));
@@ -123,7 +140,10 @@ export function confirmed({ title, text, verb, fields = [], danger }, change) {
 	});
 	document.body.append(dialog);
 	dialog.showModal();
+	const leave = () => dialog.close(); // it belongs to the page that has opened it
+	addEventListener("hashchange", leave);
 	return new Promise((resolve) => dialog.addEventListener("close", () => {
+		removeEventListener("hashchange", leave);
 		dialog.remove();
 		resolve(dialog.returnValue === "done");
 	}));

@@ -19,12 +19,24 @@ export function duration(seconds) {
 	return `${Math.floor(seconds)} s`;
 }
 
+/** Returns the time of the agent in milliseconds. The browser's clock may differ from it. */
+export let now = () => Date.now();
+
+/**
+ * @param {string} time of the agent
+ * @param {boolean} runs whether it goes on from there; it stands still while the agent does not respond
+ */
+export function setTime(time, runs) {
+	const at = Date.parse(time), ahead = at - Date.now();
+	now = () => (runs ? Date.now() + ahead : at);
+}
+
 /**
  * @param {string} time
  * @returns {string} how long ago that was
  */
 export function since(time) {
-	return duration(Math.max(1, (Date.now() - Date.parse(time)) / 1000));
+	return duration(Math.max(1, (now() - Date.parse(time)) / 1000));
 }
 
 /**
@@ -57,4 +69,23 @@ export function bytes(n) {
  */
 export function counted(n, thing) {
 	return `${n.toLocaleString("en")} ${thing}${n === 1 ? "" : "s"}`;
+}
+
+/**
+ * @param {string} text
+ * @param {number} most characters
+ * @returns {string} its first line, with an ellipsis if anything is left out
+ */
+export function brief(text, most) {
+	const whole = text.trim(), start = [...whole.split("\n")[0]].slice(0, most).join("");
+	return start === whole ? whole : `${start.trimEnd()} …`;
+}
+
+/**
+ * @param {string[]} names
+ * @param {number} most
+ * @returns {string} such as "a, b and 3 more"
+ */
+export function some(names, most) {
+	return names.slice(0, most).join(", ") + (names.length > most ? ` and ${names.length - most} more` : "");
 }

@@ -1,9 +1,12 @@
 // The frame around the pages: navigation, the state of the agent, and what needs attention on every page.
 
-import { changeToken, Refused } from "./agent.js";
+import { Refused } from "./agent.js";
 import { Cluster } from "./cluster.js";
-import { h, list } from "./dom.js";
+import { h } from "./dom.js";
 import { counted } from "./format.js";
+import { showNotes } from "./notes.js";
+import { askToken } from "./token.js";
+import { keepPosition, pathParts } from "./view.js";
 import { clusterPage } from "./views/cluster.js";
 import { eventsPage } from "./views/events.js";
 import { factsPage } from "./views/facts.js";
@@ -55,11 +58,12 @@ async function open() {
 	leave.abort();
 	leave = new AbortController();
 	const { signal } = leave;
-	const [, page = "", ...rest] = location.hash.split("/");
+	const [page = "", ...rest] = pathParts();
 	const here = { members: "", member: "", service: "services", instance: "services", health: "gossip" }[page] ?? page;
 	element("nav").replaceChildren(...links.map(([to, text]) => h("a", { href: `#/${to}`, "aria-current": to === here && "page" }, text)), h("a", { href: "sim/" }, "Explorer"));
 	const root = element("main");
 	root.replaceChildren();
+	keepPosition(signal);
 	failed = false;
 	try {
 		const parts = decoded(rest);
@@ -69,7 +73,7 @@ async function open() {
 		}
 	} catch (error) {
 		if (!signal.aborted) {
-			failed = !(error instanceof Refused);
+			failed = !(error instanceof Refused) || error.status >= 500;
 			root.replaceChildren(h("p", { class: "empty", role: "alert" }, error instanceof Refused ? error.message : "The agent is not responding."));
 		}
 	}
@@ -85,22 +89,10 @@ function showLink() {
 	const link = element("link");
 	const info = cluster.pulse?.info;
 	link.classList.toggle("lost", !cluster.linked);
-	const text = !cluster.linked ? "The agent is not responding" : info ? `${info.self.name} sees ${counted(info.counts.alive, "live member")}` : "";
+	const text = cluster.refusal ? "The agent requires a token" : !cluster.linked ? "The agent is not responding" : info ? `${info.self.name} sees ${counted(info.counts.alive, "live member")}` : "";
 	if (link.textContent !== text) {
 		link.textContent = text;
 	}
-}
-
-/** Shows the problems of the agent, on each page. */
-function showNotes() {
-	const pulse = cluster.pulse;
-	if (!pulse) {
-		return;
-	}
-	list(element("notes"), pulse.info.problems, (p) => p.code, (p) => [
-		h("strong", {}, p.cause.charAt(0).toUpperCase() + p.cause.slice(1)), `. ${p.remedy}`,
-		h("small", {}, `${p.code}, ${p.severity}, since ${new Date(p.since).toLocaleString()}`),
-	], (p) => h("li", { class: p.severity === "critical" ? "critical-problem" : "" }));
 }
 
 /** Shows the buttons of a demonstration, if this is one. */
@@ -108,30 +100,36 @@ async function showDemo() {
 	if (cluster.pulse?.info.demo && !document.body.classList.contains("demo")) {
 		document.body.classList.add("demo");
 		const { panel } = await import("./demo/panel.js");
-		element("main").before(panel(cluster));
+		element("problems").before(panel(cluster)); // so that problems do not move the buttons
 	}
 }
 
 cluster.addEventListener("link", () => {
 	document.body.classList.toggle("lost", !cluster.linked);
 	showLink();
-	if (cluster.linked && failed) {
-		open();
-	}
+	showNotes(element("notes"), cluster);
 });
 cluster.addEventListener("pulse", () => {
 	showLink();
-	showNotes();
+	showNotes(element("notes"), cluster);
 	showDemo();
+	element("change-token").hidden &&= !cluster.pulse?.hides;
+	if (failed) {
+		open();
+	}
 });
 element("change-token").addEventListener("click", async () => {
-	await changeToken();
-	location.reload(); // open streams have the rights of the earlier token
+	if (await askToken("")) {
+		open();
+	}
+});
+element("skip").addEventListener("click", (e) => {
+	e.preventDefault(); // the fragment of the address names the page
+	element("main").focus();
 });
 addEventListener("hashchange", async () => {
 	await open();
 	element("main").focus({ preventScroll: true });
-	scrollTo(0, 0);
 });
 cluster.run(new AbortController().signal);
 open();

@@ -305,7 +305,7 @@ export class Picture {
 	 * @param {number} r */
 	#drawSigns(c, r) {
 		for (const { member, mood, x, y } of this.#dots.values()) {
-			if (member.self || mood !== "alive" && mood !== "dead") {
+			if (member.self || mood !== "alive" && mood !== "unknown" && mood !== "dead") {
 				c.beginPath();
 				c.arc(x, y, r + Math.max(2, r * 0.4), 0, 2 * Math.PI);
 				c.setLineDash(member.self || mood === "critical" ? [] : [3, 3]);

@@ -44,7 +44,7 @@ func TestDashboard(t *testing.T) {
 	first.put(t, "/v1/hearsay/messages/deploy", hostile)
 	p.shows(`n1 sent the message "deploy": ` + hostile)
 	first.put(t, "/v1/agent/service/register", `{"Name": "mail", "ID": `+quote(hostile)+`}`)
-	p.shows("n1 registered the service mail (" + hostile + ")")
+	p.shows("n1 offers the service mail (" + hostile + ")")
 	p.accessible("events")
 	p.findsTrouble(all[2])
 	p.setsMaintenance(first)

@@ -73,7 +73,10 @@ func (p *page) explore(path string) {
 	}
 	at("?round=3")
 	p.shows("Dan told Finn.")
+	p.wait("the settings and the picture are on one screen", `["settings", "picture"].every((id) => document.getElementById(id).getBoundingClientRect().bottom < innerHeight)`)
 	p.photograph("explorer.png")
+	at("?nodes=26&fanout=20&round=1")
+	p.shows("… and 6 more, 6 of them with news.")
 	at("?seed=2")
 	if other := p.story(); other == first {
 		p.t.Errorf("another random seed gives the same run:\n%s", first)
@@ -115,7 +118,7 @@ func (p *page) explore(path string) {
 	call(p, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: dark})
 	at("?nodes=26&fanout=20&loss=0.3&dead=0.3&protocol=push-pull")
 	do(p, "press the button", chromedp.Click("#next"))
-	p.shows("more, all without news")
+	p.shows("… and ")
 	p.accessible("explorer on a phone")
 	p.wait("the page fits the phone", "document.documentElement.scrollWidth <= innerWidth")
 	p.wait("nothing moves", "document.getAnimations().length === 0")

@@ -15,7 +15,6 @@ import (
 // findsTrouble has 1,000 instances of which one fails, and finds that one.
 func (p *page) findsTrouble(a *agent) {
 	p.t.Helper()
-	p.visit("gossip") // the page of events would get all instances after each registration
 	for i := range 1000 {
 		a.put(p.t, "/v1/agent/service/register", fmt.Sprintf(`{"Name": "payments", "ID": "pay-%d", "Port": %d, "Meta": {"rack": "r%d"}}`, i, 1000+i, i))
 	}
@@ -37,10 +36,10 @@ func (p *page) findsTrouble(a *agent) {
 	p.click(".finder [name=all]")
 	p.enter(".finder input", "RACK=r912")
 	p.rows("pay-912", 1)
-	p.visit("services/passing", "backup")
+	p.visit("services?status=passing", "backup")
 	p.click(".finder [name=critical]")
 	p.rows("payments", 2)
-	p.visit("members/critical")
+	p.visit("members?status=critical")
 	p.rows("n1", 2)
 	p.shows(a.gossip)
 	p.wait("members have versions", `document.querySelector("tbody td:nth-child(4)").textContent !== ""`)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
@@ -54,6 +55,21 @@ func open(t *testing.T, a *agent) *page {
 	call(p, log.Enable, cdp.Empty{})
 	do(p, "open the dashboard", chromedp.Navigate(p.origin+"/"))
 	return p
+}
+
+// window opens the dashboard in another window of the same browser. Both are visible.
+func (p *page) window() *page {
+	p.t.Helper()
+	ctx, cancel := chromedp.NewContext(p.ctx)
+	p.t.Cleanup(cancel)
+	other := &page{t: p.t, ctx: ctx, origin: p.origin}
+	if _, err := chromedp.Run(ctx, chromedp.Navigate(p.origin+"/")); err != nil { // the window lives as long as this context
+		p.t.Fatal(err)
+	}
+	for _, each := range []*page{p, other} {
+		call(each, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true})
+	}
+	return other
 }
 
 // hear records the browser events that no page should cause.
@@ -128,6 +144,24 @@ func (p *page) visit(path string, texts ...string) {
 func (p *page) shows(text string) {
 	p.t.Helper()
 	p.wait(fmt.Sprintf("the page shows %q", text), "document.body.innerText.includes("+quote(text)+")")
+}
+
+// lacks fails the test if the page has a text now.
+func (p *page) lacks(text string) {
+	p.t.Helper()
+	if all := do(p, "read the page", chromedp.Evaluate[string]("document.body.innerText")); strings.Contains(all, text) {
+		p.t.Errorf("the page shows %q:\n%s", text, all)
+	}
+}
+
+func (p *page) reload() {
+	p.t.Helper()
+	do(p, "reload", chromedp.Reload())
+}
+
+func (p *page) back() {
+	p.t.Helper()
+	do(p, "go back", chromedp.Evaluate[chromedp.Void]("history.back()"))
 }
 
 // wait waits until an expression is true.

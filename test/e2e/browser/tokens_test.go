@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 )
 
 // With rules on, the dashboard asks for a token once, shows what that may read, and says what it lacks.
 func TestTheDashboardWorksWithRules(t *testing.T) {
 	const management, reader, weak = "the-management-token", "aaaaaaaa-2222-4333-8444-555555555555", "bbbbbbbb-2222-4333-8444-555555555555"
+	const blind = "cccccccc-2222-4333-8444-555555555555"
 	dir := t.TempDir()
 	binary, file := program(t), filepath.Join(dir, "token")
 	if err := os.WriteFile(file, []byte(management), 0o600); err != nil {
@@ -24,6 +26,8 @@ func TestTheDashboardWorksWithRules(t *testing.T) {
 	for _, write := range [][2]string{
 		{"acl/policy", `{"Name": "p", "Rules": ` + quote(rules) + `}`},
 		{"acl/token", `{"SecretID": "` + reader + `", "Policies": [{"Name": "p"}]}`},
+		{"acl/policy", `{"Name": "q", "Rules": "agent_prefix \"\" { policy = \"read\" }"}`},
+		{"acl/token", `{"SecretID": "` + blind + `", "Policies": [{"Name": "q"}]}`},
 		{"acl/token", `{"SecretID": "` + weak + `"}`},
 		{"agent/service/register", `{"Name": "web"}`},
 		{"agent/service/register", `{"Name": "hidden"}`},
@@ -39,13 +43,30 @@ func TestTheDashboardWorksWithRules(t *testing.T) {
 		p.wait("the page asks for a token: "+why, `document.querySelector("#token[open] [role=alert]")?.textContent.includes(`+quote(why)+`)`)
 		do(p, "enter a token", chromedp.Evaluate[bool](`document.querySelector("#token input").value = `+quote(token)+`; document.querySelector("#token button").click(); true`))
 	}
-	enter("wrong", "")
+	enter("“"+reader+"”", "")
+	enter("wrong", "only ASCII characters")
 	enter(weak, "does not know")
 	enter(reader, `lacks read on agent "n1"`)
 	p.shows("n1 sees 1 live member")
 	for page, text := range map[string]string{"services": "web", "facts": "open-key"} {
 		p.visit(page, text)
 		p.wait("nothing hidden is shown", `!document.body.innerText.includes("hidden")`)
+	}
+	p.visit("events", "set the key open-key", "Your token may hide ")
+	p.lacks("hidden")
+	p.visit("service/hidden", "your token may hide entries here")
+	p.visit("", "Nothing among the members and services that your token may read.")
+
+	// Escape and Cancel keep the good token.
+	for _, cancel := range []func(){
+		func() { do(p, "press Escape", chromedp.KeyEvent(kb.Escape)) },
+		func() { p.click("#token [name=cancel]") },
+	} {
+		p.click("#change-token")
+		p.enter("#token[open] input", "half a tok")
+		cancel()
+		p.wait("the dialog is closed", `!document.querySelector("#token").open && document.querySelector("#token input").value === ""`)
+		p.wait("the token is the same", `sessionStorage.getItem("hearsay-token") === `+quote(reader))
 	}
 	p.visit("facts/open-key", "Written by n1")
 	p.click("[name=delete]")
@@ -55,12 +76,19 @@ func TestTheDashboardWorksWithRules(t *testing.T) {
 	p.visit("member/other", `lacks read on node "other"`)
 	p.wait("the page does not ask again", `!document.querySelector("#token").open`)
 	p.visit("services", "web")
-	do(p, "change the token", chromedp.Evaluate[bool](`document.querySelector("#change-token").click(); true`))
+	p.click("#change-token")
+	enter(blind, "")
+	p.shows("your token may hide entries here")
+	p.lacks("No service is registered")
+	p.photograph("token.png")
+
+	// A token that no header can carry may be in the storage of the tab.
+	do(p, "store a bad token", chromedp.Evaluate[chromedp.Void](`sessionStorage.setItem("hearsay-token", "“x”")`))
+	p.reload()
+	p.click("#token[open] [name=cancel]")
+	p.shows("The agent requires a token")
+	p.click("#change-token")
 	enter(management, "")
-	for range 3 { // the page is loaded again, which ends a poll
-		if shown, _ := chromedp.Run(p.ctx, chromedp.Poll[bool](`document.body.innerText.includes("hidden")`, chromedp.WithPollingTimeout(pageTimeout))); shown {
-			return
-		}
-	}
-	t.Error("the page does not show what the new token may read")
+	p.shows("hidden")
+	p.wait("no note is left", `document.querySelector("#notes li") === null`)
 }

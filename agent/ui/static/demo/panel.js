@@ -2,6 +2,7 @@
 
 import { Refused, get, repeat, send } from "../agent.js";
 import { fill, h } from "../dom.js";
+import { pathParts } from "../view.js";
 import { LoadChart } from "./load.js";
 import { Trails } from "./trails.js";
 
@@ -45,7 +46,6 @@ export function panel(cluster) {
 	const chart = new LoadChart();
 	const trails = new Trails(path);
 	cluster.exhibit = trails.element;
-	cluster.followRegistrations(new AbortController().signal);
 	/** Whether the page has had something to show. If not, it sets a fact itself. */
 	let opened = false;
 
@@ -86,7 +86,7 @@ export function panel(cluster) {
 		}
 	};
 	const follow = () => { // the node that the reader looks at is the one to do something to
-		const [, page, id] = location.hash.split("/");
+		const [page, id] = pathParts();
 		if (page === "member" && state?.nodes.some((n) => n.id === id)) {
 			node.value = id;
 		}
@@ -97,8 +97,8 @@ export function panel(cluster) {
 
 	let next = 0;
 	const bar = groups.map((group) => h("span", { class: "group" }, ...buttons.slice(next, next += group.length)));
-	return h("section", { id: "demo", "aria-label": "Demonstration" }, said, chart.element,
-		h("div", { class: "buttons" }, h("label", {}, "Node ", node), ...bar, h("label", {}, "Packet loss ", loss)));
+	return h("section", { id: "demo", "aria-label": "Demonstration" }, // the buttons come first, so that no text moves them
+		h("div", { class: "buttons" }, h("label", {}, "Node ", node), ...bar, h("label", {}, "Packet loss ", loss)), said, chart.element);
 }
 
 /** @param {DemoNode} n */

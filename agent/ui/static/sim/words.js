@@ -125,7 +125,9 @@ export function details(run, at) {
 		const all = contacts.map((contact) => ({ text: sentence(run, contact), news: contact.outcome === "news" }));
 		const sorted = [...all.filter((line) => line.news), ...all.filter((line) => !line.news)];
 		const more = sorted.length - sentencesMax;
-		return more > 1 ? [...sorted.slice(0, sentencesMax), { text: `… and ${more} more, all without news.`, news: false }] : sorted;
+		const fresh = sorted.slice(sentencesMax).filter((line) => line.news).length;
+		const rest = { text: `… and ${more} more, ${fresh === 0 ? "all without" : `${fresh} of them with`} news.`, news: fresh > 0 };
+		return more > 1 ? [...sorted.slice(0, sentencesMax), rest] : sorted;
 	}
 	const lines = [
 		[count.news, "message", "told a node that did not know it"],

@@ -2,10 +2,10 @@
 
 import { get, repeat } from "../agent.js";
 import { complaint, instanceLink, statusOf } from "../checks.js";
-import { byMood, moodOf, moods, present, troubleOf } from "../cluster.js";
+import { byMood, moods, present, stateOf, troubleOf } from "../cluster.js";
 import { wordOf } from "../controls.js";
 import { fill, h, list } from "../dom.js";
-import { counted, since } from "../format.js";
+import { brief, counted, some } from "../format.js";
 import { Picture } from "../picture.js";
 import { followChecks, memberList } from "./members.js";
 import { partsOf, statuses, words } from "./services.js";
@@ -23,7 +23,7 @@ const troublesMax = 20;
 const deadMany = 4;
 /** Up to how many members the failing links are asked for: each member has to answer. */
 const linksMax = 200;
-const legend = /** @type {Record<string, string>} */ ({ alive: "healthy", critical: "check critical", warning: "check warning", suspect: "suspected" });
+const legend = /** @type {Record<string, string>} */ ({ alive: "healthy", critical: "check critical", warning: "check warning", suspect: "suspected", unknown: "checks unknown" });
 
 /** @type {import("../main.js").Page} */
 export function clusterPage({ root, cluster, signal }) {
@@ -39,7 +39,7 @@ export function clusterPage({ root, cluster, signal }) {
 		h("figure", { class: "panel map" }, h("div", { class: "field" }, canvas, tip, alone), caption));
 	const gateways = h("ul", { class: "rows troubles" });
 	const datacenters = h("section", { class: "panel", hidden: true, "aria-label": "Other datacenters" }, h("h2", {}, "Other datacenters"), gateways);
-	root.append(h("h1", { class: "unseen" }, "Cluster"), overview, datacenters, memberList(cluster, "", signal));
+	root.append(h("h1", { class: "unseen" }, "Cluster"), overview, datacenters, memberList(cluster, signal));
 
 	const picture = new Picture(canvas, signal);
 	/** @type {Summary[] | undefined} */
@@ -53,12 +53,12 @@ export function clusterPage({ root, cluster, signal }) {
 			overview.prepend(cluster.exhibit);
 		}
 		const members = present(cluster.members);
-		const mood = (/** @type {Member} */ m) => moodOf(m, cluster.checksOf(m));
+		const mood = (/** @type {Member} */ m) => cluster.moodOf(m);
 		const found = troublesOf(cluster, members, problems, services ?? []);
-		fill(tiles, numbers(cluster, members, services));
+		fill(tiles, numbers(cluster, [...members, ...cluster.departed], services));
 		picture.show(members, (cluster.pulse?.info.missing ?? 0) > 0, mood);
-		canvas.setAttribute("aria-label", `${counted(members.length, "member")}, of which ${members.filter((m) => mood(m) !== "alive").length} need attention`);
-		alone.hidden = members.length !== 1;
+		canvas.setAttribute("aria-label", `${counted(members.length, "member")}, of which ${members.filter((m) => needsAttention(cluster, m)).length} need attention`);
+		alone.hidden = cluster.members.size !== 1 || !cluster.pulse?.info.ready || cluster.hides("node");
 		const remote = cluster.pulse?.info.links ?? [];
 		datacenters.hidden = remote.length === 0;
 		list(gateways, remote.map((link, i) => ({ ...link, key: String(i) })), (link) => link.key, (link) => [
@@ -73,12 +73,9 @@ export function clusterPage({ root, cluster, signal }) {
 		list(troubles, found.slice(0, troublesMax), (t) => t.key, (t) => [
 			h("a", { href: t.href, class: t.mood }, h("span", { class: "mark" }), h("b", {}, t.name), h("span", { class: "word" }, t.mood), h("small", {}, t.text)),
 		], () => h("li"));
-		const unseen = cluster.pulse ? "This token is not allowed to read any member. Enter a token with node:read." : "The agent has not returned any data yet. If ACLs are enabled, enter a token.";
-		fine.textContent = members.length === 0 ? unseen : found.length > troublesMax ? `and ${found.length - troublesMax} more` : !cluster.failing ? "Health check results are not available yet."
-			: found.length > 0 || !cluster.pulse ? ""
-			: cluster.pulse.info.problems.length > 0 ? "See this agent's problems at the top of the page." : "Nothing. All members are alive, and all checks pass.";
+		fine.textContent = verdict(cluster, found.length);
 	};
-	cluster.watchCalmly(["members", "pulse", "checks"], signal, show);
+	cluster.watchCalmly(["members", "pulse", "checks", "link"], signal, show);
 	followChecks(cluster, signal);
 	repeat(2000, signal, async () => {
 		services = await get("/v1/hearsay/services", signal);
@@ -106,7 +103,7 @@ export function clusterPage({ root, cluster, signal }) {
 		tip.hidden = !dot;
 		if (dot) {
 			const [worst] = cluster.checksOf(dot.member);
-			tip.textContent = `${dot.member.name}: ${worst ? complaint(worst) : `${dot.member.state} for ${since(dot.member.since)}`}`;
+			tip.textContent = `${dot.member.name}: ${worst ? complaint(worst) : stateOf(dot.member)}`;
 			tip.style.left = `${Math.min(dot.x + 14, canvas.clientWidth - tip.offsetWidth - 4)}px`;
 			tip.style.top = `${Math.max(dot.y - 34, 4)}px`;
 		}
@@ -135,21 +132,50 @@ function numbers(cluster, members, services) {
 	 * @param {[string, number][]} parts by status, the worst first
 	 */
 	const tile = (title, page, total, parts) => {
-		const some = parts.filter(([, n]) => n > 0);
-		return h("div", { class: `panel tile ${some[0]?.[0] ?? ""}` },
+		const occurring = parts.filter(([, n]) => n > 0);
+		return h("div", { class: `panel tile ${occurring[0]?.[0] ?? ""}` },
 			h("a", { href: `#/${page}`, class: "total" }, h("strong", {}, total?.toLocaleString("en") ?? "–"), ` ${title}${total === 1 ? "" : "s"}`),
-			h("p", {}, ...some.map(([status, n]) => h("a", { href: `#/${page}/${status}`, class: status }, h("span", { class: "mark" }), `${n.toLocaleString("en")} ${wordOf(status)}`))));
+			h("p", {}, ...occurring.map(([status, n]) => h("a", { href: `#/${page}?status=${status}`, class: status }, h("span", { class: "mark" }), `${n.toLocaleString("en")} ${wordOf(status)}`))));
 	};
 	/** @type {(all: readonly string[], of: string[]) => [string, number][]} */
 	const tally = (all, of) => all.map((status) => [status, of.filter((s) => s === status).length]);
 	const parts = (services ?? []).flatMap(partsOf);
-	const sum = (/** @type {[string, number][]} */ some) => some.reduce((total, [, n]) => total + n, 0);
+	const sum = (/** @type {[string, number][]} */ counts) => counts.reduce((total, [, n]) => total + n, 0);
 	return [
-		tile("member", "members", members.length || undefined, tally([...moods].reverse(), members.map((m) => moodOf(m, cluster.checksOf(m))))),
+		tile("member", "members", members.length || undefined, tally([...moods].reverse(), members.map((m) => cluster.moodOf(m)))),
 		tile("service", "services", services?.length, tally(statuses, (services ?? []).map((s) => partsOf(s)[0]?.[0]))),
 		tile("instance", "services", services && sum(parts), statuses.map((status) => [status, sum(parts.filter(([s]) => s === status))])),
 		tile("KV key", "facts", cluster.pulse?.info.shared_facts, []),
 	];
+}
+
+/**
+ * @param {Cluster} cluster
+ * @param {Member} m
+ */
+function needsAttention(cluster, m) {
+	return !["alive", "unknown"].includes(cluster.moodOf(m));
+}
+
+/**
+ * @param {Cluster} cluster
+ * @param {number} troubles how many were found
+ * @returns {string} what to say below them. It gives the all-clear only if the agent and the token allow that conclusion.
+ */
+function verdict(cluster, troubles) {
+	const info = cluster.pulse?.info;
+	const departed = cluster.departed.map((m) => `${m.name} ${stateOf(m)}`);
+	switch (true) {
+	case troubles > troublesMax: return `and ${troubles - troublesMax} more`;
+	case !info || !cluster.linked: return "The present state is unknown, because this page gets no data from its agent.";
+	case !cluster.failing: return "The results of health checks are not available.";
+	case troubles > 0: return "";
+	case info?.problems.length !== 0: return "See this agent's problems at the top of the page.";
+	case !info?.ready || Boolean(info?.stale_cause): return "Unknown, because this agent's data may be out of date.";
+	case cluster.hides("node") || cluster.hides("service"): return "Nothing among the members and services that your token may read.";
+	case departed.length > 0: return `${some(departed, 5)}. All other members are alive, and their checks pass.`;
+	}
+	return "Nothing. All members are alive, and all checks pass.";
 }
 
 /**
@@ -171,7 +197,7 @@ function outagesOf(services) {
  */
 function troublesOf(cluster, members, problems, services) {
 	const partition = (cluster.pulse?.info.missing ?? 0) > 0;
-	const sick = members.filter((m) => moodOf(m, cluster.checksOf(m)) !== "alive").sort(byMood(cluster));
+	const sick = members.filter((m) => needsAttention(cluster, m)).sort(byMood(cluster));
 	const gone = sick.filter((m) => m.state === "dead" || m.unreachable);
 	const together = new Set(gone.length >= deadMany ? gone : []);
 	const names = new Set([...cluster.members.values()].map((m) => m.name));
@@ -180,7 +206,7 @@ function troublesOf(cluster, members, problems, services) {
 		const checks = cluster.checksOf(m);
 		const own = troubleOf(m, cluster.members);
 		const href = `#/member/${m.id}`;
-		return { key: m.id, mood: moodOf(m, checks), name: m.name, text: [own, checks.length > 0 && worstOf(checks)].filter(Boolean).join(" "), href: own ? href : linkOf(checks[0], href) };
+		return { key: m.id, mood: cluster.moodOf(m), name: m.name, text: [own, checks.length > 0 && worstOf(checks)].filter(Boolean).join(" "), href: own ? href : linkOf(checks[0], href) };
 	});
 	for (const [name, checks] of cluster.failing ?? []) {
 		if (!names.has(name)) {
@@ -189,12 +215,12 @@ function troublesOf(cluster, members, problems, services) {
 	}
 	for (const p of problems) {
 		if (p.node_id !== cluster.pulse?.info.self.id && cluster.members.has(p.node_id)) {
-			all.push({ key: `${p.node_id} ${p.code}`, mood: p.severity === "critical" ? "critical" : "warning", name: p.node, text: `${p.code}: ${p.cause}. ${p.remedy}`, href: `#/member/${p.node_id}` });
+			all.push({ key: `${p.node_id} ${p.code}`, mood: p.severity === "critical" ? "critical" : "warning", name: p.node, text: `${p.code}: ${p.cause}. ${cluster.pulse?.info.demo ? "" : p.remedy}`, href: `#/member/${p.node_id}` });
 		}
 	}
 	if (together.size > 0) {
-		const some = `${gone.slice(0, 5).map((m) => m.name).join(", ")}${gone.length > 5 ? ", …" : "."}`;
-		all.push({ key: "many", mood: "dead", name: counted(gone.length, "member"), href: "#/members", text: `${partition ? "They became unreachable at the same time, so the network may be partitioned." : "These members are not responding:"} ${some}` });
+		const who = some(gone.map((m) => m.name), 5);
+		all.push({ key: "many", mood: "dead", name: counted(gone.length, "member"), href: "#/members", text: `${partition ? "They became unreachable at the same time, so the network may be partitioned." : "These members are not responding:"} ${who}.` });
 	}
 	const rank = (/** @type {Trouble} */ t) => moods.findIndex((m) => m === t.mood);
 	return [...outagesOf(services), ...all].sort((a, b) => rank(b) - rank(a));
@@ -202,7 +228,7 @@ function troublesOf(cluster, members, problems, services) {
 
 /** @param {Check[]} checks of one node, the worst first */
 function worstOf(checks) {
-	const output = (checks[0].Output || checks[0].Notes || "").trim().split("\n")[0].slice(0, 120);
+	const output = brief(checks[0].Output || checks[0].Notes || "", 120);
 	return `${complaint(checks[0])}${output ? `: ${output}` : "."}${checks.length > 1 ? ` (and ${counted(checks.length - 1, "other check")})` : ""}`;
 }
 

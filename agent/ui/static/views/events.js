@@ -1,132 +1,102 @@
-// The page of events, which shows new ones as they come.
+// The page of events. The agent records them, so every window shows the same lines.
 
-import { follow } from "../agent.js";
+import { get, repeat } from "../agent.js";
+import { searchField } from "../controls.js";
 import { h, list } from "../dom.js";
 import { clock } from "../format.js";
-import { mergedText } from "./facts.js";
 import { textOf } from "./member.js";
 
 /**
  * @typedef {object} Happening
+ * @property {number} id
  * @property {string} kind
  * @property {string} time
- * @property {{ id: string, name: string }} [member]
- * @property {string} [key]
- * @property {string | { base64: string }} [value]
+ * @property {string} [member]
  * @property {string} [by]
+ * @property {string} [key]
+ * @property {string} [topic]
+ * @property {string | { base64: string }} [value]
+ * @property {string} [service]
+ * @property {string} [instance]
+ * @property {string} [status]
  * @property {string} [reason]
  * @property {number} [count]
- * @property {string} [text] the whole sentence
- * @property {string} [mood]
- * @property {{ id?: string, topic: string, payload?: string | { base64: string }, origin_name: string }} [message]
  */
 
-const keptMax = 300;
+/** @typedef {{ since: string, changes_since?: string, discarded?: boolean, entries: Happening[] }} Journal */
+
 /** @type {Record<string, string>} */
-const moods = { joined: "alive", recovered: "alive", mended: "alive", suspected: "suspect", unreachable: "suspect", degraded: "degraded", died: "dead", left: "left", "partition-suspected": "dead" };
+const moods = {
+	joined: "alive", recovered: "alive", mended: "alive", suspected: "suspect", confirmed: "suspect", unreachable: "suspect", degraded: "degraded",
+	died: "dead", crashed: "dead", "partition-suspected": "dead", left: "left", "instance-removed": "left", "service-changed": "left",
+};
 
 /** @type {import("../main.js").Page} */
 export function eventsPage({ root, cluster, signal }) {
-	/** @type {(Happening & { place: number })[]} */
-	const all = cluster.news.map((n, place) => ({ ...n, place })).reverse();
-	let count = all.length;
+	/** @type {Journal | undefined} */
+	let journal;
 	let paused = false;
 	const rows = h("ol", { class: "story" });
 	const log = h("div", { role: "log", "aria-label": "Events, the newest first" }, rows);
-	const note = h("p", { class: "empty" }, "Nothing has happened yet.");
-	const search = h("input", { type: "search", "aria-label": "Filter events", placeholder: "Member, key, service or topic" });
-	const pause = h("button", { class: "plain", type: "button", "aria-pressed": "false" }, "Pause");
-	const refusal = h("p", { class: "quiet", role: "alert", hidden: true });
-	root.append(h("div", { class: "head" }, h("h1", {}, "Events"), pause), refusal, h("section", { class: "panel" }, h("label", { class: "search" }, search), log, note));
+	const note = h("p", { class: "empty" }, "Loading");
+	const extent = h("p", { class: "quiet" });
 	const show = () => {
+		if (!journal) {
+			return;
+		}
 		const wanted = search.value.trim().toLowerCase();
-		const found = all.filter((e) => sentence(e, cluster).toLowerCase().includes(wanted) || e.kind.includes(wanted));
-		note.hidden = found.length > 0;
-		list(rows, found, (e) => String(e.place), (e) => [h("time", { datetime: e.time }, clock(e.time)), sentence(e, cluster)], (e) => h("li", { class: e.mood ?? moods[e.kind] ?? "" }));
+		const found = journal.entries.filter((e) => sentence(e).toLowerCase().includes(wanted) || e.kind.includes(wanted));
+		const started = journal.since; // IDs begin again when the agent restarts
+		note.textContent = found.length > 0 ? "" : wanted ? "No matching events." : cluster.none(["node", "service", "key", "event"], "This agent has recorded no event.");
+		extent.textContent = extentOf(journal);
+		list(rows, found, (e) => `${started} ${e.id}`, (e) => [h("time", { datetime: e.time }, clock(e.time)), sentence(e)], (e) => h("li", { class: e.status ?? moods[e.kind] }));
 	};
-	search.addEventListener("input", show);
+	const search = searchField("Filter events", "Member, key, service or topic", show);
+	const pause = h("button", { class: "plain", type: "button", "aria-pressed": "false" }, "Pause");
 	pause.addEventListener("click", () => {
 		paused = !paused;
 		pause.setAttribute("aria-pressed", String(paused));
 		pause.textContent = paused ? "Resume" : "Pause";
-		show();
 	});
-	let due = false;
-	const soon = () => { // a burst is one change of the page
-		if (!due && !paused) {
-			due = true;
-			setTimeout(() => {
-				due = false;
-				if (!signal.aborted) {
-					show();
-				}
-			}, 200);
+	root.append(h("div", { class: "head" }, h("h1", {}, "Events"), pause, extent), h("section", { class: "panel" }, h("label", { class: "search" }, search), log, note));
+	repeat(1000, signal, async () => {
+		if (!paused) {
+			journal = await get("/v1/hearsay/journal", signal);
+			show();
 		}
-	};
-	show();
-	/** @type {Set<string>} */
-	const told = new Set();
-	/**
-	 * @param {Happening} e
-	 * @param {string} [id] of what the agent may tell again
-	 */
-	const add = (e, id) => {
-		const time = Date.parse(e.time);
-		if (id && told.has(id) || all.length === keptMax && time <= Date.parse(all[keptMax - 1].time)) {
-			return;
-		}
-		if (id) {
-			told.add(id);
-		}
-		const at = all.findIndex((other) => Date.parse(other.time) <= time);
-		all.splice(at < 0 ? all.length : at, 0, { ...e, place: count++ });
-		all.length = Math.min(all.length, keptMax);
-		soon();
-	};
-	follow("/v1/hearsay/events?recent", signal, {
-		open: () => { refusal.hidden = true; },
-		refused: (why) => {
-			refusal.textContent = why;
-			refusal.hidden = false;
-		},
-		event: (kind, data) => {
-			const ownKey = kind.startsWith("fact-") && data.key?.startsWith("hearsay/"); // services come below, decoded
-			if (!ownKey && (kind !== "resync" || data.count)) {
-				add(data, data.message?.id);
-			}
-		},
 	});
-	let current = false; // before that, the stream lists the facts that there are
-	follow("/v1/hearsay/watch", signal, {
-		event: (kind, /** @type {import("./facts.js").Change} */ c) => {
-			current = kind === "current" || current && kind !== "resync";
-			if (kind === "set") {
-				add({ kind: "fact", time: c.time, by: c.writer, key: c.key, value: textOf(c.value ?? "").slice(0, 200) }, c.dot);
-			} else if (current && c.key) {
-				const what = c.merged ? `is now ${mergedText(c.merged).slice(0, 200)}` : { deleted: "was deleted", expired: "has expired" }[kind] ?? "was removed because its writer is gone";
-				add({ kind: "fact", time: new Date().toISOString(), text: `The key ${c.key} ${what}` });
-			}
-		},
-	});
-	cluster.followRegistrations(signal);
-	cluster.addEventListener("registration", (e) => add(/** @type {CustomEvent} */ (e).detail), { signal });
 	return "Events";
 }
 
 /**
+ * @param {Journal} journal
+ * @returns {string} which time it covers
+ */
+function extentOf({ since, changes_since: changes, discarded }) {
+	return `Recorded since ${clock(since)} for members${changes ? `, and since ${clock(changes)} for services, keys and metadata` : ""}.${discarded ? " Older events were discarded." : ""}`;
+}
+
+/**
  * @param {Happening} e
- * @param {import("../cluster.js").Cluster} cluster
  * @returns {string}
  */
-function sentence(e, cluster) {
-	const who = e.member?.name ?? "";
-	const by = cluster.members.get(e.by ?? "")?.name ?? e.by ?? "somebody";
-	const value = e.value === undefined ? "" : textOf(e.value).slice(0, 200);
+function sentence(e) {
+	const who = e.member ?? "A member";
+	const by = e.by ?? "another member";
+	const value = textOf(e.value ?? "");
+	const service = `the service ${e.service}${e.instance === e.service ? "" : ` (${e.instance})`}`;
 	switch (e.kind) {
-	case "fact":
-	case "service": return e.text ?? `${by} set the key ${e.key} = ${value}`;
-	case "message": return `${e.message?.origin_name} sent the message "${e.message?.topic}": ${textOf(e.message?.payload ?? "").slice(0, 200)}`;
-	case "missed": return `${e.count} messages from ${e.message?.origin_name} were lost: no member has them any more`;
+	case "key-set": return `${who} set the key ${e.key} = ${value}`;
+	case "key-merged": return `The key ${e.key} is now ${value}`;
+	case "key-deleted": return `The key ${e.key} was deleted`;
+	case "key-expired": return `The key ${e.key} has expired`;
+	case "key-voided": return `The key ${e.key} was removed because its writer is gone`;
+	case "instance-added": return `${who} offers ${service}`;
+	case "instance-changed": return `On ${who}, ${service} is now ${{ maintenance: "in maintenance", "last-resort": "a last resort" }[e.status ?? ""] ?? e.status}`;
+	case "instance-removed": return `${who} no longer offers ${service}`;
+	case "service-changed": return `${e.count} instances of the service ${e.service} have changed`;
+	case "message": return `${who} sent the message "${e.topic}": ${value}`;
+	case "missed": return `${e.count} messages from ${e.member ?? "a member"} were lost: no member has them any more`;
 	case "lagged": return `${e.count} messages are not shown because too many arrived at once`;
 	case "resync": return `${e.count} events are not shown because too many arrived at once`;
 	case "joined": return `${who} has joined`;
@@ -154,5 +124,5 @@ function sentence(e, cluster) {
 	case "paused": return "This agent's process was paused";
 	case "self-refuted": return `${by} suspected this agent, which refuted the suspicion`;
 	}
-	return [e.kind.replaceAll("-", " "), who, e.key, value, e.reason].filter(Boolean).join(" ");
+	return [e.kind.replaceAll("-", " "), e.member, e.key, value, e.reason].filter(Boolean).join(" ");
 }

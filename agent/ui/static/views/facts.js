@@ -1,11 +1,13 @@
 // Shared facts by prefix, as folders, and the value of one key as it changes. Keys can be created, edited and deleted.
 
 import { ask, current, get, Refused, repeat } from "../agent.js";
-import { confirmed } from "../controls.js";
+import { isLive, present, stateOf } from "../cluster.js";
+import { confirmed, searchField } from "../controls.js";
 import { fill, h, list } from "../dom.js";
-import { clock, counted, since } from "../format.js";
+import { clock, counted, now, since, some } from "../format.js";
 import { textOf } from "./member.js";
 
+/** @typedef {import("../cluster.js").Cluster} Cluster */
 /** @typedef {string | { base64: string }} Bytes */
 /** @typedef {{ count?: number, elements?: Bytes[], size?: number, values?: Bytes[] }} Merged */
 /** @typedef {{ kind: string, key: string, value?: Bytes, flags?: number, time: string, expires?: string, leased?: boolean, writer: string, dot?: string, merged?: Merged }} Change */
@@ -13,13 +15,18 @@ import { textOf } from "./member.js";
 /** @typedef {{ key: string, values: { value: Bytes, writer: string, time: string }[] }} Conflict */
 
 const shownMax = 500;
+const namesMax = 20;
 
 /** @type {import("../main.js").Page} */
 export function factsPage({ root, cluster, name, parts, signal }) {
 	// A key may end with a slash, as a folder does. Its link has one part, a folder's has one for each level.
 	const chosen = name.endsWith("/") && parts.length > 1 ? "" : name;
 	const folder = name.slice(0, name.lastIndexOf("/") + 1);
-	const search = h("input", { type: "search", "aria-label": "Find keys", placeholder: folder ? `Search keys below ${folder}` : "Search all keys" });
+	let typing = 0;
+	const search = searchField("Find keys", folder ? `Search keys below ${folder}` : "Search all keys", () => {
+		clearTimeout(typing);
+		typing = setTimeout(refresh, 150);
+	});
 	const keys = h("ul", { class: "rows" });
 	const note = h("p", { class: "empty", role: "status" }, "Loading");
 	const warning = h("p", { class: "quiet", hidden: true });
@@ -40,24 +47,25 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 			h("section", { class: "panel" }, h("label", { class: "search" }, search), keys, note, warning), h("section", { class: "panel value" }, details, actions)),
 		conflicts);
 	cluster.watch("pulse", signal, () => {
-		const lag = cluster.pulse?.lag;
-		spread.textContent = !lag ? "" : lag.writes > 0 ? `${counted(lag.writes, "write")} from this agent still replicating.` : "All writes from this agent have reached all members.";
+		spread.textContent = backlogOf(cluster);
 	});
 	const nameOf = (/** @type {string} */ id) => cluster.members.get(id)?.name ?? id.slice(0, 8);
 	const showValue = async () => {
 		const found = await read(chosen, signal);
 		const merged = found.find((c) => c.kind === "merged")?.merged;
 		fact = found.find((c) => c.kind === "set");
-		const unsure = fact ? await without(fact, signal) : [];
+		const reach = fact && await reachOf(fact, cluster, signal);
+		const obstacle = fact ? whyNotEditable(fact) : "";
 		actions.hidden = !fact;
-		edit.hidden = !fact || !editable(fact);
+		edit.hidden = obstacle !== "";
 		fill(details, [
-			h("h2", {}, chosen), !fact && !merged && h("p", { class: "quiet" }, "This key has no value."),
+			h("h2", {}, chosen), !fact && !merged && h("p", { class: "quiet" }, cluster.pulse?.info.stale_cause ? "This agent has no value for this key, but its data may be out of date." : "This key has no value."),
 			...fact ? [
 				h("pre", { tabindex: 0 }, textOf(fact.value ?? "")),
 				h("p", { class: "quiet" }, `Written by ${nameOf(fact.writer)} at ${clock(fact.time)}, ${since(fact.time)} ago.`,
 					fact.expires && ` It expires at ${clock(fact.expires)}.`, fact.leased && " It is removed when its writer is gone."),
-				h("p", { class: "quiet" }, unsure.length === 0 ? "This value has reached all members." : `Members that may not have this value yet: ${unsure.slice(0, 20).join(", ")}${unsure.length > 20 ? ` and ${unsure.length - 20} more` : ""}.`),
+				h("p", { class: "quiet" }, reach),
+				obstacle && h("p", { class: "quiet" }, `This value cannot be edited here, because ${obstacle}. Use "hearsay kv put".`),
 			] : [],
 			...merged ? [h("pre", { tabindex: 0 }, mergedText(merged)), h("p", { class: "quiet" }, "Counters, sets and registers can be written only through the Go API.")] : [],
 		]);
@@ -75,7 +83,7 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 		warning.hidden = !problem;
 		warning.textContent = problem ? `Note: ${problem}.` : "";
 		note.textContent = found.length > shownMax ? "More keys are not shown. Search to narrow the list."
-			: found.length > 0 ? "" : wanted ? "No matching keys." : "There are no keys here.";
+			: found.length > 0 ? "" : cluster.none(["key"], wanted ? "No matching keys." : "There are no keys here.");
 		list(keys, found.slice(0, shownMax), (k) => k.key, (k) => [h("a", { href: k.types ? keyLink(k.key) : folderLink(k.key), "aria-current": k.key === chosen && "true" },
 			h("b", {}, k.key.slice(folder.length) || k.key), ...(k.types ?? []).filter((t) => t !== "value").map((t) => h("span", { class: "tag" }, t)),
 			h("small", {}, k.writer && k.time ? `${nameOf(k.writer)}, ${since(k.time)} ago` : "folder"))], () => h("li"));
@@ -86,11 +94,6 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 		} else if (!(error instanceof TypeError) && !signal.aborted) { // TypeError: no connection
 			throw error;
 		}
-	});
-	let typing = 0;
-	search.addEventListener("input", () => {
-		clearTimeout(typing);
-		typing = setTimeout(refresh, 150);
 	});
 	repeat(2000, signal, async () => { await refresh(); });
 	repeat(5000, signal, async () => {
@@ -116,7 +119,7 @@ function read(key, signal = new AbortController().signal) {
  * @param {Merged} m
  * @returns {string} a counter, a set or a register in words
  */
-export function mergedText(m) {
+function mergedText(m) {
 	const more = (m.size ?? 0) - (m.elements?.length ?? 0);
 	return [
 		m.count && `counter: ${m.count}`,
@@ -127,10 +130,16 @@ export function mergedText(m) {
 
 /**
  * @param {Change} fact
- * @returns {boolean} whether a text field, and a number of JavaScript, can hold it without a change
+ * @returns {string} why a text field, or a number of JavaScript, would change it; empty if they can hold it
  */
-function editable({ value = "", flags = 0 }) {
-	return typeof value === "string" && !/[\r\0]/.test(value) && Number.isSafeInteger(flags);
+function whyNotEditable({ value = "", flags = 0 }) {
+	if (typeof value !== "string" || value.includes("\0")) {
+		return "it is not text";
+	}
+	if (value.includes("\r")) {
+		return "a browser would change its carriage returns";
+	}
+	return Number.isSafeInteger(flags) ? "" : "a browser would round its flags";
 }
 
 /**
@@ -167,9 +176,9 @@ function editKey(fact) {
 	const text = `All members of the cluster will get the new value.${fact.expires || fact.leased ? " It will have no TTL and no lease." : ""}`;
 	let seen = fact.dot;
 	return confirmed({ title: `Edit ${fact.key}`, text, verb: "Save", fields: [h("label", {}, "Value", value)] }, async () => {
-		const now = (await read(fact.key)).find((c) => c.kind === "set")?.dot;
-		if (now !== seen) {
-			seen = now;
+		const latest = (await read(fact.key)).find((c) => c.kind === "set")?.dot;
+		if (latest !== seen) {
+			seen = latest;
 			throw new Refused(409, "The key has changed since you began to edit it. Save again to overwrite that change.");
 		}
 		await change(fact.key, { method: "PUT", body: value.value }, `?flags=${fact.flags ?? 0}`);
@@ -183,16 +192,42 @@ function deleteKey(key) {
 }
 
 /**
- * @param {{ time: string, writer: string }} fact
- * @param {AbortSignal} signal
- * @returns {Promise<string[]>} the members of which it is not known yet that they have a fact: those that had all
- *   that this agent has at no time since it was written
+ * @param {Cluster} cluster
+ * @returns {string} how far the writes of the agent have spread
  */
-async function without(fact, signal) {
-	const { members } = await get("/v1/hearsay/lag", signal);
-	const age = (Date.now() - Date.parse(fact.time)) / 1000;
-	return members.filter((/** @type {{ id: string, in_step_seconds: number | null }} */ m) => m.id !== fact.writer && (m.in_step_seconds ?? Infinity) > age)
-		.map((/** @type {{ name: string }} */ m) => m.name);
+function backlogOf(cluster) {
+	const pulse = cluster.pulse;
+	if (!pulse) {
+		return "";
+	}
+	const dead = present(cluster.members).filter((m) => !isLive(m)).map((m) => m.name);
+	const lacking = dead.length > 0 ? ` Dead members may lack writes: ${some(dead, namesMax)}.` : "";
+	if (pulse.lag.writes > 0) {
+		return `${counted(pulse.lag.writes, "write")} from this agent still replicating.${lacking}`;
+	}
+	const isAlone = pulse.info.counts.alive + pulse.info.counts.suspect === 1;
+	return `${isAlone ? "This agent knows no other live member." : "All writes from this agent have reached all live members."}${lacking}`;
+}
+
+/**
+ * @param {Change} fact
+ * @param {Cluster} cluster
+ * @param {AbortSignal} signal
+ * @returns {Promise<string>} which members may lack a fact. A live member has it if it has had the same facts as
+ *   this agent since it was written. Of the others that is not known.
+ */
+async function reachOf(fact, cluster, signal) {
+	/** @type {import("./gossip.js").Lag} */
+	const { members, absent = [] } = await get("/v1/hearsay/lag", signal);
+	const age = (now() - Date.parse(fact.time)) / 1000;
+	const unsure = [
+		...members.filter((m) => m.id !== fact.writer && (m.in_step_seconds ?? Infinity) > age).map((m) => m.name),
+		...absent.filter((m) => m.id !== fact.writer).map((m) => `${m.name} (${stateOf(m)})`),
+	];
+	if (unsure.length > 0) {
+		return `Members that may not have this value: ${some(unsure, namesMax)}.`;
+	}
+	return `This value has reached all members${cluster.hides("node") ? " that your token may read" : ""}.`;
 }
 
 /** @param {string} folder */

@@ -1,11 +1,16 @@
 // How gossip itself does: traffic, losses, and how long "eventually" is now.
 
 import { get, repeat } from "../agent.js";
+import { stateOf } from "../cluster.js";
 import { h, list, table } from "../dom.js";
 import { bytes, duration } from "../format.js";
 
 /** @typedef {import("../cluster.js").Pulse} Pulse */
 /** @typedef {{ id: string, name: string, in_step_seconds: number | null, apart_seconds?: number, missing: number }} MemberLag */
+/** @typedef {{ members: MemberLag[], absent?: import("../cluster.js").Member[] }} Lag */
+
+/** How many members the table of lags shows. */
+const lagsMax = 50;
 
 const whole = (/** @type {number} */ n) => (n >= 100 ? String(Math.round(n)) : String(Number(n.toPrecision(2))));
 
@@ -27,10 +32,11 @@ export function gossipPage({ root, cluster, signal }) {
 	const board = h("div", { class: "gauges" });
 	const eventually = h("p", {});
 	const lags = table(["Member", "Last in sync", "Writes missing here#"], "How far members are behind");
+	const more = h("p", { class: "quiet" });
 	const drops = table(["Reason", "Since the start#", "Per second#"], "Dropped packets and messages by reason");
 	const none = h("p", { class: "quiet" });
 	root.append(h("h1", {}, "Gossip"), h("p", { class: "quiet" }, "Gossip protocol statistics for this agent. The health checks of services are under ", h("a", { href: "#/services" }, "Services"), "."), board, h("div", { class: "columns" },
-		h("section", { class: "panel" }, h("h2", {}, "Replication lag"), eventually, lags.table),
+		h("section", { class: "panel" }, h("h2", {}, "Replication lag"), eventually, lags.table, more),
 		h("section", { class: "panel" }, h("h2", {}, "Dropped"), none, drops.table)));
 	cluster.watch("pulse", signal, () => {
 		const { pulses, pulse } = cluster;
@@ -43,8 +49,8 @@ export function gossipPage({ root, cluster, signal }) {
 		}, () => h("div", { class: "panel gauge" }));
 		const { lag, stats } = pulse;
 		eventually.textContent = lag.most_seconds > 0
-			? `Half of this agent's writes reached all members within ${duration(lag.half_seconds)}, and 99 % within ${duration(lag.most_seconds)}.`
-			: "This agent has not written to the KV store yet.";
+			? `Half of this agent's writes reached all live members within ${duration(lag.half_seconds)}, and 99 % within ${duration(lag.most_seconds)}.`
+			: "No write of this agent is known to have reached other members yet.";
 		const before = pulses.at(-11) ?? pulses[0];
 		const seconds = Math.max(1, (Date.parse(pulse.time) - Date.parse(before.time)) / 1000);
 		const found = Object.entries(stats.drops).filter(([, n]) => n > 0).sort(([, a], [, b]) => b - a);
@@ -56,17 +62,26 @@ export function gossipPage({ root, cluster, signal }) {
 		], () => h("tr"));
 	});
 	repeat(3000, signal, async () => {
-		/** @type {MemberLag[]} */
-		const members = (await get("/v1/hearsay/lag", signal)).members;
-		const behind = members.sort((a, b) => (b.in_step_seconds ?? Infinity) - (a.in_step_seconds ?? Infinity)).slice(0, 50);
-		lags.table.hidden = behind.length === 0;
-		list(lags.body, behind, (m) => m.id, (m) => [
-			h("td", {}, h("a", { href: `#/member/${m.id}` }, m.name)),
-			h("td", {}, m.in_step_seconds === null ? "never" : `${duration(m.in_step_seconds)} ago`),
-			h("td", { class: "number" }, m.missing),
+		const rows = lagRows(await get("/v1/hearsay/lag", signal));
+		lags.table.hidden = rows.length === 0;
+		more.textContent = rows.length > lagsMax ? `and ${rows.length - lagsMax} more` : "";
+		list(lags.body, rows.slice(0, lagsMax), (m) => m.id || m.name, (m) => [
+			h("td", {}, m.id ? h("a", { href: `#/member/${m.id}` }, m.name) : m.name), h("td", {}, m.synced), h("td", { class: "number" }, m.missing),
 		], () => h("tr"));
 	});
 	return "Gossip";
+}
+
+/**
+ * @param {Lag} lag
+ * @returns {{ id: string, name: string, synced: string, missing: number | string }[]} the members, those furthest behind first
+ */
+function lagRows({ members, absent = [] }) {
+	const ago = (/** @type {MemberLag} */ m) => m.in_step_seconds ?? Number.MAX_VALUE;
+	return [
+		...absent.map((m) => ({ ...m, synced: `unknown (${stateOf(m)})`, missing: "?" })),
+		...members.sort((a, b) => ago(b) - ago(a)).map((m) => ({ ...m, synced: m.in_step_seconds === null ? "never" : `${duration(m.in_step_seconds)} ago` })),
+	];
 }
 
 /**

@@ -1,11 +1,11 @@
 // One member: what it is, what it says of itself, and why this agent believes what it does of it.
 
-import { get, Refused, repeat } from "../agent.js";
+import { get, repeat } from "../agent.js";
 import { complaint, instanceLink, statusOf, worstFirst } from "../checks.js";
-import { moodOf, troubleOf } from "../cluster.js";
+import { isLive, moodOf, stateOf, troubleOf } from "../cluster.js";
 import { badge, Maintenance, terms } from "../controls.js";
 import { fill, h, list, table } from "../dom.js";
-import { clock, duration, since } from "../format.js";
+import { clock, duration } from "../format.js";
 import { checkTable } from "./services.js";
 
 /** @typedef {{ time: string, last: string, times: number, kind: string, text: string, by?: string, by_name?: string, names?: string[] }} Step */
@@ -43,45 +43,40 @@ export async function memberPage({ root, cluster, name, signal }) {
 
 	let version = "";
 	let rtt = "not measured yet";
-	/** @type {Check[]} */
-	let failing = [];
+	/** @type {Check[] | null} */
+	let failing = null;
+	/** @type {import("../cluster.js").Member} */
+	let m = first;
 	const show = () => {
-		const m = cluster.members.get(first.id) ?? first;
-		const checks = m.state === "dead" ? [] : failing;
-		fill(state, [badge(moodOf(m, checks)), h("span", { class: "quiet" }, " ", troubleOf(m, cluster.members), " ", checks.length > 0 && `${complaint(checks[0])}.`)]);
-		maintenance.element.hidden = m.state === "dead" || m.state === "left";
+		m = cluster.members.get(first.id) ?? m;
+		const checks = isLive(m) && failing || [];
+		fill(state, [badge(moodOf(m, failing && checks)), h("span", { class: "quiet" }, " ", troubleOf(m, cluster.members), " ", checks.length > 0 && `${complaint(checks[0])}.`)]);
+		maintenance.element.hidden = !isLive(m) || !failing;
 		maintenance.show(m.self, checks.some((c) => !c.ServiceID && statusOf(c) === "maintenance"));
 		fill(facts, terms([
-			["Gossip", `${m.state} for ${since(m.since)}`], ["Address", (m.addresses ?? [m.address]).join(", ")], ["Version", version], ["Zone", m.zone],
+			["Gossip", stateOf(m)], ["Address", (m.addresses ?? [m.address]).join(", ")], ["Version", version], ["Zone", m.zone],
 			["Round trip from here", m.self ? "none (this agent)" : rtt], ["Started", clock(new Date(m.epoch * 1000 / 256).toISOString())], ["ID", m.id],
 		]));
 	};
 	const showServices = async () => {
-		try {
-			/** @type {Check[]} */
-			const checks = await get(`/v1/health/node/${encodeURIComponent(first.name)}`, signal);
-			const node = await get(`/v1/catalog/node/${encodeURIComponent(first.name)}`, signal);
-			failing = checks.filter((c) => c.Status !== "passing" && c.CheckID !== "serfHealth").sort(worstFirst);
-			const bad = checks.filter((c) => c.Status !== "passing").sort(worstFirst);
-			/** @type {{ ID: string, Service: string, Port: number }[]} */
-			const offered = Object.values(node?.Services ?? {});
-			list(services.body, offered, (s) => s.ID, (s) => {
-				const worst = bad.find((c) => c.ServiceID === s.ID || !c.ServiceID); // a check of the node counts for all its services
-				return [
-					h("td", {}, h("a", { href: instanceLink(s.Service, first.name, s.ID) }, s.ID), s.ID !== s.Service && h("div", { class: "quiet" }, s.Service)),
-					h("td", {}, s.Port || ""), h("td", {}, badge(worst ? statusOf(worst) : "passing")),
-				];
-			}, () => h("tr"));
-			tests.show(checks);
-			services.table.hidden = offered.length === 0;
-			noServices.textContent = offered.length === 0 ? "This member has no services." : "";
-			show();
-		} catch (error) {
-			if (error instanceof Refused) {
-				noServices.textContent = error.message;
-			}
-			throw error;
-		}
+		/** @type {Check[]} */
+		const checks = await get(`/v1/health/node/${encodeURIComponent(first.name)}`, signal);
+		const node = await get(`/v1/catalog/node/${encodeURIComponent(first.name)}`, signal);
+		failing = checks.filter((c) => c.Status !== "passing" && c.CheckID !== "serfHealth").sort(worstFirst);
+		const bad = checks.filter((c) => c.Status !== "passing").sort(worstFirst);
+		/** @type {{ ID: string, Service: string, Port: number }[]} */
+		const offered = Object.values(node?.Services ?? {});
+		list(services.body, offered, (s) => s.ID, (s) => {
+			const worst = bad.find((c) => c.ServiceID === s.ID || !c.ServiceID); // a check of the node counts for all its services
+			return [
+				h("td", {}, h("a", { href: instanceLink(s.Service, first.name, s.ID) }, s.ID), s.ID !== s.Service && h("div", { class: "quiet" }, s.Service)),
+				h("td", {}, s.Port || ""), h("td", {}, badge(worst ? statusOf(worst) : "passing")),
+			];
+		}, () => h("tr"));
+		tests.show(checks);
+		services.table.hidden = offered.length === 0;
+		noServices.textContent = offered.length > 0 ? "" : isLive(m) ? cluster.none(["service"], "This member has no services.") : "No service of this member is listed.";
+		show();
 	};
 	const maintenance = new Maintenance(first.name, "/v1/agent/maintenance", showServices);
 	head.append(h("h1", {}, first.name), state, maintenance.element);
@@ -105,10 +100,10 @@ export async function memberPage({ root, cluster, name, signal }) {
 		/** @type {Metadata[]} */
 		const published = await get(`/v1/hearsay/meta-of/${first.id}`, signal);
 		const all = published.filter((f) => !f.key.startsWith("hearsay/")); // those are the agent's own encodings
-		version = textOf(published.find((f) => f.key === "hearsay/version")?.value ?? "");
+		version = textOf(published.find((f) => f.key === "hearsay/version" || f.key === "hearsay/library")?.value ?? "");
 		show();
 		meta.table.hidden = all.length === 0;
-		noMeta.textContent = all.length === 0 ? "This member has no metadata." : "";
+		noMeta.textContent = all.length > 0 ? "" : isLive(m) ? "This member has no metadata." : "Metadata is known only for live members.";
 		list(meta.body, all, (/** @type {Metadata} */ f) => f.key, (f) => [h("td", {}, f.key), h("td", { class: "code" }, textOf(f.value))], () => h("tr"));
 	});
 	repeat(3000, signal, showServices);

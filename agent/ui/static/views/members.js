@@ -1,11 +1,10 @@
 // The list of members, with their addresses and versions.
 
-import { get, repeat } from "../agent.js";
+import { get, Refused, repeat } from "../agent.js";
 import { complaint, failingChecks } from "../checks.js";
-import { byMood, moodOf, moods, present } from "../cluster.js";
+import { byMood, moods, present, stateOf } from "../cluster.js";
 import { badge, Finder, remainder } from "../controls.js";
 import { h, list, table } from "../dom.js";
-import { since } from "../format.js";
 
 /** @typedef {import("../cluster.js").Member} Member */
 /** @typedef {import("../cluster.js").Cluster} Cluster */
@@ -14,8 +13,8 @@ import { since } from "../format.js";
 const listMax = 100;
 
 /** @type {import("../main.js").Page} */
-export function membersPage({ root, cluster, name, signal }) {
-	root.append(h("h1", {}, "Members"), memberList(cluster, name, signal));
+export function membersPage({ root, cluster, signal }) {
+	root.append(h("h1", {}, "Members"), memberList(cluster, signal));
 	followChecks(cluster, signal);
 	return "Members";
 }
@@ -27,11 +26,18 @@ export function membersPage({ root, cluster, name, signal }) {
  * @param {AbortSignal} signal
  */
 export function followChecks(cluster, signal) {
+	signal.addEventListener("abort", () => {
+		if (cluster.linked) { // they would grow old, unlike all else that the next pages show
+			cluster.failing = undefined;
+		}
+	});
 	repeat(2000, signal, async () => {
 		try {
 			cluster.failing = await failingChecks(signal);
 		} catch (error) {
-			cluster.failing = signal.aborted ? cluster.failing : undefined;
+			if (error instanceof Refused) { // without a connection, the whole page shows the last known state
+				cluster.failing = undefined;
+			}
 			throw error;
 		} finally {
 			cluster.dispatchEvent(new Event("checks"));
@@ -41,35 +47,32 @@ export function followChecks(cluster, signal) {
 
 /**
  * @param {Cluster} cluster
- * @param {string} status to filter by
  * @param {AbortSignal} signal
  * @returns {HTMLElement}
  */
-export function memberList(cluster, status, signal) {
+export function memberList(cluster, signal) {
 	const roll = table(["Member", "Status", "Address", "Version", "Zone", "Gossip"], "Members, unhealthy first");
 	const rest = h("p", { class: "quiet", role: "status" });
-	/** By ID. The stream of members does not have them.
-	 * @type {Map<string, string | undefined>} */
-	let versions = new Map();
+	const versionOf = (/** @type {Member} */ m) => cluster.listed.get(m.id)?.version;
 	const show = () => {
 		const checks = (/** @type {Member} */ m) => cluster.checksOf(m);
-		const found = finder.select(present(cluster.members), (m) => [m.name, m.address, m.zone, versions.get(m.id)], (m, s) => moodOf(m, checks(m)) === s).sort(byMood(cluster));
+		const all = [...present(cluster.members), ...cluster.departed];
+		const found = finder.select(all, (m) => [m.name, m.address, m.zone, versionOf(m)], (m, s) => cluster.moodOf(m) === s).sort(byMood(cluster));
 		list(roll.body, found.slice(0, listMax), (m) => m.id, (m) => {
-			const mood = moodOf(m, checks(m));
 			return [
 				h("td", {}, h("a", { href: `#/member/${m.id}` }, m.name), m.self && h("small", { class: "quiet" }, " (this agent)")),
-				h("td", {}, badge(mood), checks(m).length > 0 && h("small", { class: "quiet" }, ` ${complaint(checks(m)[0])}`)),
-				h("td", { class: "code" }, m.address), h("td", { class: "code" }, versions.get(m.id)), h("td", {}, m.zone),
-				h("td", { class: "quiet" }, `${m.state} for ${since(m.since)}`),
+				h("td", {}, badge(cluster.moodOf(m)), checks(m).length > 0 && h("small", { class: "quiet" }, ` ${complaint(checks(m)[0])}`)),
+				h("td", { class: "code" }, m.address), h("td", { class: "code" }, versionOf(m)), h("td", {}, m.zone),
+				h("td", { class: "quiet" }, stateOf(m)),
 			];
 		}, () => h("tr"));
-		rest.textContent = remainder(found.length, listMax, "No matching members.");
+		rest.textContent = remainder(found.length, listMax, cluster.none(["node"], "No matching members."));
 	};
 	/** @type {Finder<Member>} */
-	const finder = new Finder("Find members", "Name, address, version or zone", [...moods].reverse(), status, show);
-	cluster.watchCalmly(["members", "checks"], signal, show);
+	const finder = new Finder("Find members", "Name, address, version or zone", [...moods].reverse(), show);
+	cluster.watchCalmly(["members", "checks", "pulse"], signal, show);
 	repeat(10000, signal, async () => {
-		versions = new Map((await get("/v1/hearsay/members", signal)).map((/** @type {Member} */ m) => [m.id, m.version]));
+		cluster.listed = new Map((await get("/v1/hearsay/members", signal)).map((/** @type {Member} */ m) => [m.id, m]));
 		show();
 	});
 	return h("section", { class: "panel members", "aria-label": "Members" }, finder.element, roll.table, rest);

@@ -4,7 +4,7 @@ import { get, repeat } from "../agent.js";
 import { instanceLink, statusOf as statusOfCheck, worstFirst } from "../checks.js";
 import { badge, Finder, Maintenance, remainder, terms } from "../controls.js";
 import { fill, h, list, table } from "../dom.js";
-import { counted } from "../format.js";
+import { brief, counted } from "../format.js";
 
 /** @typedef {{ name: string, tags: string[], passing: number, warning: number, critical: number, maintenance: number, lost: number, last_resort: number }} Summary */
 /** @typedef {{ id: string, node: string, address: string, tags: string[], meta: Record<string, string> | null, status: string, reason: string, held: boolean, lost: boolean }} Instance */
@@ -15,9 +15,10 @@ export const statuses = ["critical", "lost", "last-resort", "warning", "maintena
 /** @type {Record<string, string>} */
 const phrases = { maintenance: "in maintenance", "last-resort": "as a last resort" };
 const listMax = 200;
+const tagsMax = 12;
 
 /** @type {import("../main.js").Page} */
-export function servicesPage({ root, name, signal }) {
+export function servicesPage({ root, cluster, signal }) {
 	const services = table(["Service", "Instances", "Tags"], "Services and the health of their instances");
 	const note = h("p", { class: "empty", role: "status" }, "Loading");
 	/** @type {Summary[]} */
@@ -26,15 +27,15 @@ export function servicesPage({ root, name, signal }) {
 	const show = () => {
 		const found = finder.select(all, (s) => [s.name, ...s.tags], (s, status) => partsOf(s).some(([has]) => has === status)).sort((a, b) => rank(a) - rank(b));
 		services.table.hidden = found.length === 0;
-		note.textContent = remainder(found.length, listMax, all.length > 0 ? "No matching services." : "No service is registered yet. \"hearsay register\" adds one.");
+		note.textContent = remainder(found.length, listMax, all.length > 0 ? "No matching services." : cluster.none(["service", "node"], "No service is registered yet. \"hearsay register\" adds one."));
 		list(services.body, found.slice(0, listMax), (s) => s.name, (s) => [
 			h("td", { class: statuses[rank(s)] }, h("span", { class: "mark" }), h("a", { href: `#/service/${encodeURIComponent(s.name)}` }, s.name)),
 			h("td", {}, bar(s), h("small", { class: "quiet" }, words(s))),
-			h("td", {}, ...tags(s.tags.slice(0, 12))),
+			h("td", {}, ...tags(s.tags.slice(0, tagsMax)), s.tags.length > tagsMax && h("small", { class: "quiet" }, `and ${s.tags.length - tagsMax} more`)),
 		], () => h("tr"));
 	};
 	/** @type {Finder<Summary>} */
-	const finder = new Finder("Find services", "Name or tag", statuses, name, show);
+	const finder = new Finder("Find services", "Name or tag", statuses, show);
 	root.append(h("h1", {}, "Services"), h("section", { class: "panel" }, finder.element, services.table, note));
 	repeat(2000, signal, async () => {
 		all = await get("/v1/hearsay/services", signal);
@@ -79,6 +80,11 @@ function statusOf(i) {
 	return i.lost ? "lost" : i.held ? "last-resort" : i.status;
 }
 
+/** @param {Instance} i */
+function addressOf(i) {
+	return i.address.replace(/^\[?(.*?)\]?:0$/, "$1"); // it has no port
+}
+
 /** @param {Instance[]} found */
 function overview(found) {
 	const lost = found.filter((i) => i.lost).length;
@@ -100,7 +106,7 @@ function instancesOf(service, signal) {
 }
 
 /** @type {import("../main.js").Page} */
-export async function servicePage({ root, name, signal }) {
+export async function servicePage({ root, cluster, name, signal }) {
 	const head = h("p", { class: "quiet", role: "status" });
 	const instances = table(["Instance", "Status", "Node", "Address", "Tags"], "Instances of the service, unhealthy first");
 	const rest = h("p", { class: "quiet" });
@@ -108,19 +114,19 @@ export async function servicePage({ root, name, signal }) {
 	const show = () => {
 		const texts = (/** @type {Instance} */ i) => [i.id, i.node, i.address, i.reason, ...i.tags, ...Object.entries(i.meta ?? {}).map((pair) => pair.join("="))];
 		const found = finder.select(all, texts, (i, status) => statusOf(i) === status).sort((a, b) => statuses.indexOf(statusOf(a)) - statuses.indexOf(statusOf(b)));
-		fill(head, [all.length === 0 ? "This service has no instances." : overview(all)]);
+		fill(head, [all.length === 0 ? cluster.none(["service", "node"], "This service has no instances.") : overview(all)]);
 		instances.table.hidden = found.length === 0;
-		rest.textContent = remainder(found.length, listMax, "No matching instances.");
+		rest.textContent = remainder(found.length, listMax, all.length > 0 ? "No matching instances." : "");
 		list(instances.body, found.slice(0, listMax), (i) => JSON.stringify([i.node, i.id]), (i) => [
 			h("td", {}, h("a", { href: instanceLink(name, i.node, i.id) }, i.id)),
-			h("td", {}, badge(statusOf(i)), i.reason && h("div", { class: "quiet" }, i.reason.slice(0, 300))),
+			h("td", {}, badge(statusOf(i)), i.reason && h("div", { class: "quiet" }, brief(i.reason, 300))),
 			h("td", {}, h("a", { href: `#/member/${encodeURIComponent(i.node)}` }, i.node)),
-			h("td", { class: "code" }, i.address),
+			h("td", { class: "code" }, addressOf(i)),
 			h("td", {}, ...tags(i.tags)),
 		], () => h("tr"));
 	};
 	/** @type {Finder<Instance>} */
-	const finder = new Finder("Find instances", "ID, node, address, tag or metadata", statuses, "", show);
+	const finder = new Finder("Find instances", "ID, node, address, tag or metadata", statuses, show);
 	root.append(h("div", { class: "head" }, h("h1", {}, name), head), h("section", { class: "panel" }, finder.element, instances.table, rest));
 	show();
 	repeat(2000, signal, async () => {
@@ -140,10 +146,10 @@ export async function instancePage({ root, cluster, parts: [service = "", node =
 		const [all, ofNode] = await Promise.all([instancesOf(service, signal), get(`/v1/health/node/${encodeURIComponent(node)}`, signal)]);
 		const i = all.find((i) => i.node === node && i.id === id);
 		const own = /** @type {Check[]} */ (ofNode).filter((c) => c.ServiceID === id || !c.ServiceID);
-		fill(status, [i ? badge(statusOf(i)) : "This instance is not registered."]);
+		fill(status, [i ? badge(statusOf(i)) : cluster.none(["service", "node"], "This instance is not registered.")]);
 		fill(about, terms([
 			["ID", id], ["Service", h("a", { href: `#/service/${encodeURIComponent(service)}` }, service)], ["Node", h("a", { href: `#/member/${encodeURIComponent(node)}` }, node)],
-			["Address", i?.address], ["Tags", i && i.tags.length > 0 && h("span", {}, ...tags(i.tags))], ["Reason", i?.reason],
+			["Address", i && addressOf(i)], ["Tags", i && i.tags.length > 0 && h("span", {}, ...tags(i.tags))], ["Reason", i && brief(i.reason, 300)],
 		]));
 		const pairs = Object.entries(i?.meta ?? {});
 		fill(meta, pairs.length === 0 ? terms([["None", " "]]) : terms(pairs.map(([key, value]) => [key, h("code", {}, value)])));
@@ -170,9 +176,9 @@ export function checkTable(caption) {
 		table: all.table,
 		show(checks) {
 			all.table.hidden = checks.length === 0;
-			list(all.body, [...checks].sort(worstFirst).slice(0, listMax), (c) => c.CheckID, (c) => [
+			list(all.body, [...checks].sort(worstFirst), (c) => c.CheckID, (c) => [
 				h("td", {}, c.CheckID === "serfHealth" ? "Gossip" : c.Name || c.CheckID, c.ServiceName && h("div", { class: "quiet" }, c.ServiceName)),
-				h("td", {}, badge(statusOfCheck(c))), h("td", { class: "code" }, String(c.Output || c.Notes).slice(0, 1000)),
+				h("td", {}, badge(statusOfCheck(c))), h("td", { class: "code output" }, c.Output || c.Notes),
 			], () => h("tr"));
 		},
 	};
