@@ -33,7 +33,7 @@ type demand struct {
 // demands has a request for each endpoint. Paths are below /v1/ unless they begin with a slash.
 var demands = []demand{
 	{"", "", []string{"GET /healthz", "GET /readyz", "GET /", "GET /ui/", "GET hearsay/openapi.json", "GET status/leader", "GET status/peers", "GET catalog/datacenters", "PUT acl/bootstrap", "GET acl/replication"}},
-	{"known", "", []string{"GET agent/version", "GET acl/token/self"}},
+	{"known", "", []string{"GET agent/version", "GET acl/token/self", "GET hearsay/journal"}},
 	{"key read color", "", []string{"GET kv/color", "GET hearsay/watch?key=color"}},
 	{"key read color", "color", []string{"GET kv/?recurse", "GET kv/?keys", "GET hearsay/kv", "GET hearsay/kv/keys", "GET hearsay/watch"}},
 	{"key_prefix read , node_prefix read , service_prefix read ", "", []string{"GET hearsay/kv/backup"}},

@@ -23,9 +23,7 @@ func few(t *testing.T, count int) (all []*agent) {
 			binary, "agent", "--name", a.name, "--secret", filepath.Join(dir, "secret"), "--data", filepath.Join(dir, a.name),
 			"--network", "local", "--dns", "off", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0",
 		}
-		if i == 0 {
-			a.args = append(a.args, "--bootstrap")
-		} else {
+		if i > 0 {
 			a.args = append(a.args, "--join", all[0].gossip)
 		}
 		a.start(t)
