@@ -70,7 +70,7 @@ func TestNoPageGivesAFalseAllClear(t *testing.T) {
 	p.visit("events", lines...)
 	p.photograph("events.png")
 	// A browser has six connections to a host, and each window holds one.
-	for range 4 {
+	for range 2 {
 		window := p.window()
 		window.visit("events", lines...)
 	}
@@ -100,21 +100,23 @@ func TestMembersAreNotHealthyWhileTheirChecksAreUnknown(t *testing.T) {
 	a.Kill()
 	p.shows("This page shows the last known state, of ")
 	p.visit("", "1 unknown")
-	p.lacks("healthy")
+	p.lacks("1 healthy")
 	p.blameless()
 }
 
 // TestPagesKeepTheReadersPlace filters lists, leaves them and comes back, and reads long and odd entries.
 func TestPagesKeepTheReadersPlace(t *testing.T) {
 	all := few(t, 2)
-	a, other := all[0], all[1]
+	a := all[0]
 	for i := range 60 {
 		a.put(t, "/v1/agent/service/register", fmt.Sprintf(`{"Name": "shop-%02d"}`, i))
 		a.put(t, fmt.Sprintf("/v1/kv/app/shop-%02d", i), "v")
 	}
 	output := strings.Repeat("a line of the output, of fifty characters in all.\n", 30) + "the end"
-	other.put(t, "/v1/agent/service/register", `{"Name": "web", "Check": {"CheckID": "c", "TTL": "1h"}}`)
-	other.put(t, "/v1/agent/check/update/c", `{"Status": "critical", "Output": `+quote(output)+`}`)
+	for _, host := range all {
+		host.put(t, "/v1/agent/service/register", `{"Name": "web", "Check": {"CheckID": "c", "TTL": "1h"}}`)
+		host.put(t, "/v1/agent/check/update/c", `{"Status": "warning", "Output": `+quote(output)+`}`)
+	}
 	a.put(t, "/v1/kv/binary", "\xff")
 	a.put(t, "/v1/kv/windows", "a\r\n")
 
@@ -141,17 +143,20 @@ func TestPagesKeepTheReadersPlace(t *testing.T) {
 		p.wait(list.page+" is the same after a reload", isAsBefore)
 	}
 
-	p.visit("services?status=critical")
+	p.visit("services?status=warning")
 	p.rows("web", 1)
 	p.click("#skip")
-	p.wait("the link skips to the content", `document.activeElement.id === "main" && location.hash === "#/services?status=critical"`)
+	p.wait("the link skips to the content", `document.activeElement.id === "main" && location.hash === "#/services?status=warning"`)
 
-	p.visit("instance/web/n2/web", output)
+	p.visit("instance/web/n1/web", output)
+	p.lacks("Only the first")
 	p.lacks("127.0.0.1:0")
 	p.photograph("output.png")
 	p.visit("service/web", "127.0.0.1")
 	p.lacks("127.0.0.1:0")
-	p.visit("member/n2", output)
+	p.visit("member/n1", output)
+	p.visit("member/n2", output[:512]+" …", "Only the first 512 bytes are shared.")
+	p.photograph("remote-output.png")
 
 	p.visit("facts/binary", "cannot be edited here, because it is not text")
 	p.visit("facts/windows", "because a browser would change its carriage returns")

@@ -85,14 +85,15 @@ function sentence(e) {
 	const by = e.by ?? "another member";
 	const value = textOf(e.value ?? "");
 	const service = `the service ${e.service}${e.instance === e.service ? "" : ` (${e.instance})`}`;
+	const status = { maintenance: "in maintenance", "last-resort": "a last resort" }[e.status ?? ""] ?? e.status;
 	switch (e.kind) {
 	case "key-set": return `${who} set the key ${e.key} = ${value}`;
 	case "key-merged": return `The key ${e.key} is now ${value}`;
 	case "key-deleted": return `The key ${e.key} was deleted`;
 	case "key-expired": return `The key ${e.key} has expired`;
 	case "key-voided": return `The key ${e.key} was removed because its writer is gone`;
-	case "instance-added": return `${who} offers ${service}`;
-	case "instance-changed": return `On ${who}, ${service} is now ${{ maintenance: "in maintenance", "last-resort": "a last resort" }[e.status ?? ""] ?? e.status}`;
+	case "instance-added": return `${who} offers ${service}${e.status === "passing" ? "" : `, which is ${status}`}`;
+	case "instance-changed": return `On ${who}, ${service} is now ${status}`;
 	case "instance-removed": return `${who} no longer offers ${service}`;
 	case "service-changed": return `${e.count} instances of the service ${e.service} have changed`;
 	case "message": return `${who} sent the message "${e.topic}": ${value}`;

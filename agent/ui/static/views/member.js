@@ -31,7 +31,7 @@ export async function memberPage({ root, cluster, name, signal }) {
 	const noMeta = h("p", { class: "quiet" });
 	const services = table(["Instance", "Port", "Status"], "Services of the member");
 	const noServices = h("p", { class: "quiet" });
-	const tests = checkTable("Checks of the member and of its services");
+	const tests = checkTable("Checks of the member and of its services", cluster);
 	root.append(head, h("div", { class: "columns" },
 		h("div", { class: "stack" },
 			h("section", { class: "panel" }, h("h2", {}, "Checks"), tests.table),

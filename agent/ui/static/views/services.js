@@ -141,7 +141,7 @@ export async function instancePage({ root, cluster, parts: [service = "", node =
 	const status = h("span");
 	const about = h("dl");
 	const meta = h("dl");
-	const checks = checkTable("Checks of the instance and of its node");
+	const checks = checkTable("Checks of the instance and of its node", cluster);
 	const look = async () => {
 		const [all, ofNode] = await Promise.all([instancesOf(service, signal), get(`/v1/health/node/${encodeURIComponent(node)}`, signal)]);
 		const i = all.find((i) => i.node === node && i.id === id);
@@ -168,9 +168,10 @@ export async function instancePage({ root, cluster, parts: [service = "", node =
 
 /**
  * @param {string} caption
+ * @param {import("../cluster.js").Cluster} cluster
  * @returns {{ table: HTMLElement, show: (checks: Check[]) => void }} a table of checks, the worst first
  */
-export function checkTable(caption) {
+export function checkTable(caption, cluster) {
 	const all = table(["Check", "Status", "Output"], caption);
 	return {
 		table: all.table,
@@ -178,8 +179,24 @@ export function checkTable(caption) {
 			all.table.hidden = checks.length === 0;
 			list(all.body, [...checks].sort(worstFirst), (c) => c.CheckID, (c) => [
 				h("td", {}, c.CheckID === "serfHealth" ? "Gossip" : c.Name || c.CheckID, c.ServiceName && h("div", { class: "quiet" }, c.ServiceName)),
-				h("td", {}, badge(statusOfCheck(c))), h("td", { class: "code output" }, c.Output || c.Notes),
+				h("td", {}, badge(statusOfCheck(c))), h("td", {}, ...outputOf(c, cluster)),
 			], () => h("tr"));
 		},
 	};
+}
+
+/** How many bytes of a check's output reach other agents. Up to three fewer do if the next character does not fit. */
+const publishedMax = 512;
+
+/**
+ * @param {Check} c
+ * @param {import("../cluster.js").Cluster} cluster
+ * @returns {import("../dom.js").Child[]} all that this agent has of its output
+ */
+function outputOf(c, cluster) {
+	const isCut = c.Node !== cluster.pulse?.info.self.name && new Blob([c.Output]).size > publishedMax - 4;
+	return [
+		h("div", { class: "code output" }, c.Output || c.Notes, isCut && " …"),
+		isCut && h("small", { class: "quiet" }, `Only the first ${publishedMax} bytes are shared. The dashboard of the agent that runs the check shows all of the output.`),
+	];
 }
