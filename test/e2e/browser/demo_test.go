@@ -108,10 +108,13 @@ func (p *page) drawn(title string, nodes int) {
 		const choice = document.querySelector("#trail select");
 		const option = [...choice?.options ?? []].find((o) => o.text.includes(title));
 		if (option && !document.querySelector("#trail h2").textContent.includes(title)) {
-			choice.value = option.value;
-			choice.dispatchEvent(new Event("change"));
+			if (globalThis.chosenPath !== option.value) { // another choice would discard the response to this one
+				globalThis.chosenPath = choice.value = option.value;
+				choice.dispatchEvent(new Event("change"));
+			}
 			return false;
 		}
+		globalThis.chosenPath = "";
 		return Boolean(option) && document.querySelectorAll(".tree .played .knows").length === %d;
 	})(%s)`, nodes, quote(title)))
 }
