@@ -2,8 +2,8 @@ package rotation
 
 import (
 	"context"
-	"flag"
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
