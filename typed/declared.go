@@ -28,7 +28,7 @@ func checkDeclared(declared []error) error {
 			return errors.New("a declared error is nil")
 		}
 		if slices.Contains(texts, err.Error()) {
-			return fmt.Errorf("two declared errors have the text %q", err)
+			return fmt.Errorf("two declared errors have the text %q", err.Error())
 		}
 		texts = append(texts, err.Error())
 		size += len(strconv.Quote(err.Error()))
