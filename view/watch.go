@@ -189,7 +189,10 @@ func (w *watcher) tellEach(yield func(Change) bool) bool {
 // news returns what has changed since seen, the writes of each writer in their order.
 func (w *watcher) news() (all []edited) {
 	w.each(w.seen, func(e edited) bool {
-		all = append(all, e)
+		// A second deletion is no news. Otherwise a reader that deletes what it sees could wake itself for ever.
+		if !e.Deleted() || e.edition-e.Unchanged() > w.seen || isPart(e.Key()) {
+			all = append(all, e)
+		}
 		return true
 	})
 	slices.SortFunc(all, func(a, b edited) int {

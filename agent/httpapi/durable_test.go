@@ -16,6 +16,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
@@ -35,7 +36,7 @@ func agentsWithDisks(t *testing.T, kinds string) (all []*Server, dirs []string) 
 		if kind == 'd' {
 			cfg.DataDir = t.TempDir()
 		}
-		n, err := hearsay.Start(t.Context(), cfg)
+		n, err := door.Start(t.Context(), cfg, nil)
 		check(t, err)
 		t.Cleanup(func() { n.Close() })
 		c, err := catalog.Start(catalog.Config{Node: n, Logger: discard})

@@ -20,6 +20,9 @@ func (w *Broadcaster) AddShared(now member.Time, e *facts.Entry) bool {
 // Hurry lifts the limit of the send window, since this node is about to leave. What it has not sent by then is lost.
 func (w *Broadcaster) Hurry() { w.sender.Hurry() }
 
+// Probe publishes a broadcast without writes, and returns its number; 0 if there is no room.
+func (w *Broadcaster) Probe(now member.Time) uint64 { return w.link.SendProbe(now, 0) }
+
 // Backlogged reports whether writes of shared facts wait for room in the send window.
 func (w *Broadcaster) Backlogged() bool { return w.sender.Backlogged() }
 

@@ -212,12 +212,20 @@ func (s *Store) revoke(ctx context.Context, kind, id string, r acl.Revocation, t
 		return s.facts.On(hearsay.Terms{TTL: ttl}).Put(ctx, acl.RevokedKey+id, r.Record())
 	}
 	_, err := mark()
-	_, errRecord := s.facts.Delete(ctx, kind+id)
-	_, errSecret := s.facts.Delete(ctx, acl.SecretKey+id)
+	errRecord := s.deleteKnown(ctx, kind+id)
+	errSecret := s.deleteKnown(ctx, acl.SecretKey+id)
 	if errors.Is(err, hearsay.ErrFactsFull) { // the deletion may have made room
 		_, err = mark()
 	}
 	return cmp.Or(err, errRecord, errSecret)
+}
+
+// deleteKnown deletes a record if this agent has it. The revocation covers one that it lacks.
+func (s *Store) deleteKnown(ctx context.Context, key string) (err error) {
+	if _, found := s.facts.Get(key); found {
+		_, err = s.facts.Delete(ctx, key)
+	}
+	return err
 }
 
 // allLack reports whether all members are there, and no agent among them has a record with an ID. One that is away

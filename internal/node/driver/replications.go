@@ -28,6 +28,17 @@ func (d *Driver) WaitReplicated(ctx context.Context, dot wire.Dot, members int) 
 	}
 }
 
+// AwaitClosed waits until the loop closes a channel, and reports whether it has before ctx or the node has ended.
+func (r replica) AwaitClosed(ctx context.Context, closed <-chan struct{}) bool {
+	select {
+	case <-closed:
+		return true
+	case <-ctx.Done():
+	case <-r.done:
+	}
+	return false
+}
+
 // beginSave saves the shared facts for the machine, which goes on meanwhile; see [core.Output.Save].
 func (l *Loop) beginSave() {
 	l.background(func(ctx context.Context) func() {

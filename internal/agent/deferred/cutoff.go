@@ -1,0 +1,57 @@
+package deferred
+
+import (
+	"context"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/internal/hinge"
+	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+const (
+	// repeatEvery is how often [Follow] carries out a deletion.
+	repeatEvery = time.Second
+	// noticeTime is how long a node may take to notice by itself that it is cut off.
+	noticeTime = 10 * time.Second
+)
+
+// MayBeCutOff reports whether other members may have keys that the node of some facts has missed. It waits for them
+// to respond, unless the terms of the facts have NoSync.
+func MayBeCutOff(ctx context.Context, facts view.Facts) bool {
+	return hinge.Open(facts).MayLackWrites(ctx, facts)
+}
+
+// Follow carries out the stored deletions of prefixes again and again, until the node is no longer cut off. It returns
+// when ctx or the node ends.
+func Follow(ctx context.Context, node Node) {
+	stored := records.Deletions.Facts(node)
+	for more := true; more; {
+		now := stored.Snapshot()
+		if repeat(ctx, node, now) {
+			more = sleep.For(ctx, repeatEvery)
+		} else {
+			_, more = door.NextBelow(ctx, stored, now, keysOf(node))
+		}
+	}
+}
+
+// repeat carries out the deletions of prefixes among some records, and reports whether there are any.
+func repeat(ctx context.Context, node Node, now view.FactSnapshot) (found bool) {
+	stored := records.Deletions.Facts(node).On(view.Terms{NoSync: true})
+	for record := range now.Below(keysOf(node)) {
+		d, err := records.JSON[Deletion](record.Key, record.Value)
+		if err != nil || d.Node != "" {
+			continue
+		}
+		found = true
+		isLast := stored.Now().Sub(record.Time) >= noticeTime && !MayBeCutOff(ctx, stored)
+		_, err = door.DeleteOlder(ctx, node.Facts(""), d.userKeys(node, record.Time), record.Time)
+		if err == nil && isLast { // that spares the record of a later request
+			_, _ = door.DeleteOlder(ctx, stored, []string{record.Key}, record.Time.Add(time.Millisecond)) // or else the next time
+		}
+	}
+	return found
+}

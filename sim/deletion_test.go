@@ -1,0 +1,78 @@
+package sim_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/sim"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+func TestDeleteRemovesAValueThatACutOffNodeLacks(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		side  []int
+		after time.Duration
+		terms view.Terms
+	}{
+		{[]int{4}, 10 * time.Millisecond, view.Terms{}},
+		{[]int{3, 4}, 10 * time.Millisecond, view.Terms{}},
+		{[]int{4}, 3 * time.Second, view.Terms{NoSync: true}},
+		{[]int{4}, time.Minute, view.Terms{}},
+	} {
+		lab := sim.New(t, sim.Options{Nodes: 5})
+		lab.Advance(10 * time.Second)
+		lab.Cut(sim.Span(0, c.side[0]), c.side)
+		must(t, done(lab.Node(0).Facts("").Put(t.Context(), "flag", "on")))
+		lab.Advance(c.after)
+		must(t, done(lab.Node(4).Facts("").On(c.terms).Delete(t.Context(), "flag")))
+		lab.Heal()
+		lab.Advance(time.Minute)
+		for i := range lab.Len() {
+			if _, found := lab.Node(i).Facts("").Get("flag"); found {
+				t.Errorf("%+v: node %d has the key", c, i)
+			}
+		}
+	}
+}
+
+func TestDeleteOfAMissingKeyIsNoChangeWhileAllMembersRespond(t *testing.T) {
+	t.Parallel()
+	lab := sim.New(t, sim.Options{Nodes: 3})
+	lab.Advance(10 * time.Second)
+	changes := lab.Node(1).Facts("").Watch(t.Context(), "")
+	for range changes { // the empty store
+	}
+	for _, terms := range []view.Terms{{}, {NoSync: true}} {
+		began := lab.Now()
+		dot, err := lab.Node(0).Facts("").On(terms).Delete(t.Context(), "k")
+		if waited := lab.Now() > began; err != nil || dot != (view.Dot{}) || waited == terms.NoSync {
+			t.Errorf("%+v: wrote %v in %v: %v", terms, dot, lab.Now()-began, err)
+		}
+	}
+	lab.Advance(time.Second)
+	for change := range changes {
+		t.Errorf("a watch sees %+v", change)
+	}
+}
+
+func TestAHandlerThatDeletesWhatItSeesDoesNotWakeItselfAtAStaleNode(t *testing.T) {
+	t.Parallel()
+	lab := sim.New(t, sim.Options{Nodes: 3})
+	lab.Advance(10 * time.Second)
+	lab.Cut([]int{0}, []int{1, 2})
+	lab.Advance(time.Minute)
+	jobs, calls := lab.Node(0).Facts("jobs"), 0
+	jobs.Handle(t.Context(), "", func(ctx context.Context, c view.Change) {
+		if c.Fact.Key != "" && calls < 100 {
+			calls++
+			must(t, done(jobs.Delete(ctx, c.Fact.Key)))
+		}
+	})
+	must(t, done(jobs.Put(t.Context(), "1", "x")))
+	lab.Advance(time.Second)
+	if calls != 2 {
+		t.Errorf("a write and its deletion have caused %d calls", calls)
+	}
+}
