@@ -80,7 +80,9 @@ func (p *page) hear(event any) {
 	case *runtime.EventExceptionThrown:
 		p.complaints = append(p.complaints, fmt.Sprintf("exception: %+v", e.ExceptionDetails))
 	case *log.EventEntryAdded:
-		if e.Entry.Level == log.EntryLevelError && !p.away {
+		// The demo keeps few paths, so one can be gone by the time the page asks for it. The page then skips it.
+		isOldPath := strings.Contains(e.Entry.URL, "/demo/trails/") && strings.Contains(e.Entry.Text, "404")
+		if e.Entry.Level == log.EntryLevelError && !p.away && !isOldPath {
 			p.complaints = append(p.complaints, "console: "+e.Entry.Text+" "+e.Entry.URL)
 		}
 	case *network.EventRequestWillBeSent:
