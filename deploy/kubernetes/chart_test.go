@@ -93,7 +93,7 @@ var specimens = map[string][3]string{
 func settings() map[string]string {
 	all := map[string]string{"HEARSAY_CONFIG": "string"}
 	for _, s := range setting.All() {
-		all[s.Variables()[0]] = s.Field.Type.String()
+		all[s.Variable()] = s.Field.Type.String()
 	}
 	return all
 }

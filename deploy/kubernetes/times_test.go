@@ -25,7 +25,7 @@ const labNodes = 3
 // BenchmarkTimes measures the figures of "Kubernetes" in docs/reference/benchmarks.md, with the last release
 // and with this checkout.
 func BenchmarkTimes(b *testing.B) {
-	last := releaseTrees(b)[1]
+	last := releaseTree(b)
 	b.Run("release", func(b *testing.B) { measure(b, last, filepath.Base(last)) })
 	b.Run("checkout", func(b *testing.B) { measure(b, "../..", "1") })
 }
