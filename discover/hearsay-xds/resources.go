@@ -125,9 +125,9 @@ func targetOf(i *api.ServiceEntry) (t *target, at netip.AddrPort, ok bool) {
 	t = &target{zone: cmp.Or(i.Node.Meta["zone"], i.Node.Datacenter), health: healthOf(i)}
 	switch t.health {
 	case passing:
-		t.weight = i.Service.Weights.Passing
+		t.weight = i.Service.Weights.For("passing")
 	case warning:
-		t.weight = i.Service.Weights.Warning
+		t.weight = i.Service.Weights.For("warning")
 	case draining:
 		t.weight = 1
 	}
