@@ -25,12 +25,16 @@ import (
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
+	"github.com/hearsay-gossip/hearsay/internal/lab/tempdir"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	tempdir.UseDisk()
+	goleak.VerifyTestMain(m)
+}
 
 // secret returns a directory with a new ring.
 func secret(t *testing.T) string {

@@ -9,10 +9,12 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
+	"github.com/hearsay-gossip/hearsay/internal/lab/tempdir"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 func TestMain(m *testing.M) {
+	tempdir.UseDisk()
 	testscript.Main(m, map[string]func(){"hearsay": main})
 }
 

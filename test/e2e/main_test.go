@@ -11,12 +11,16 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
+	"github.com/hearsay-gossip/hearsay/internal/lab/tempdir"
 )
 
 // binary is the program under test; others, of earlier releases, are in its folder.
 var binary string
 
-func TestMain(m *testing.M) { os.Exit(run(m)) }
+func TestMain(m *testing.M) {
+	tempdir.UseDisk()
+	os.Exit(run(m))
+}
 
 // run builds the program, runs the tests and looks for processes that they left.
 func run(m *testing.M) (code int) {
