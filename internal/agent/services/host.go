@@ -35,8 +35,7 @@ type host struct {
 	withheld, salvaged bool
 	memberReach        reach // what its reach is unless it is salvaged
 	timer              timer // for the end of the doubt, and of leases
-	formerRun          timer // is set while it shows the metadata of its former run; see restart.go
-	formerReach        reach // the best that its reach can be meanwhile
+	restart            restart
 
 	buckets [buckets]*bucket
 }

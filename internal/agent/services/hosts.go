@@ -327,7 +327,7 @@ func (s *hosts) drop(key string) {
 		h.hidden = true
 		s.renew(h, true)
 		s.timers.set(&h.timer, time.Time{})
-		s.timers.set(&h.formerRun, time.Time{})
+		s.timers.set(&h.restart.limit, time.Time{})
 		s.unlist(h)
 		delete(s.byKey, key)
 		s.settleName(h.node.Name)

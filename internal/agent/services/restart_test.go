@@ -27,17 +27,22 @@ func newRestarting(t *testing.T) restarting {
 
 // restart tells the reader of the next epoch, as a node does.
 func (r restarting) restart() {
+	for key := range r.nextRun(Config{Version: "v1", Unpublished: true}) {
+		r.reader.receive(r.owner, Write{Key: key})
+	}
+}
+
+// nextRun starts the owner again, and tells the reader only of its epoch. It returns the former metadata.
+func (r restarting) nextRun(cfg Config) map[string][]byte {
 	former := maps.Clone(r.owner.meta)
 	r.owner.self.Epoch++
 	r.members[0] = r.owner.self
-	r.owner.start(Config{Version: "v1", Unpublished: true})
+	r.owner.start(cfg)
 	r.reader.do(func(m *Machine) error {
 		m.OnEvent(r.reader, &view.Event{Kind: view.Updated, Member: r.owner.self})
 		return nil
 	})
-	for key := range former {
-		r.reader.receive(r.owner, Write{Key: key})
-	}
+	return former
 }
 
 // publish hands the new run's metadata to the reader key by key, and returns what that shows after each key.
@@ -106,4 +111,27 @@ func TestAHostThatWasInDoubtStaysSoUntilTheNewMetadataHasArrived(t *testing.T) {
 	r.reader.want("after the restart", "db", "db=passing?")
 	r.publish()
 	r.reader.want("when the new run has published", "db", "db=passing")
+}
+
+func TestMetadataThatComesWithTheNewsOfARestartEndsTheWait(t *testing.T) {
+	r := newRestarting(t)
+	r.change(r.owner, func(m *view.Member) { m.State, m.Unreachable = member.Suspect, true })
+	r.nextRun(Config{Version: "v1"})
+	r.reader.want("when no key differs", "db", "db=passing")
+
+	r.owner.disk = nil
+	for key := range r.nextRun(Config{Version: "v1"}) {
+		if key != VersionKey {
+			r.reader.receive(r.owner, Write{Key: key})
+		}
+	}
+	r.reader.want("when only deletions follow", "db", "")
+}
+
+func TestLateEventsOfARestartLeaveNoGap(t *testing.T) {
+	r := newRestarting(t)
+	for key := range r.nextRun(Config{Version: "v1"}) {
+		r.reader.receive(r.owner, Write{Key: key})
+		r.reader.want("after the deletion of "+key, "db", "db=passing")
+	}
 }

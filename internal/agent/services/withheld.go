@@ -76,8 +76,8 @@ func (b *bucket) salvaged() *content {
 
 // reachFor returns the reach of a host, given that of its member.
 func (h *host) reachFor(ofMember reach) reach {
-	if h.showsFormerRun() {
-		ofMember = max(ofMember, h.formerReach)
+	if h.restart.showsFormer {
+		ofMember = max(ofMember, h.restart.reach)
 	}
 	if h.salvaged {
 		return max(ofMember, doubtful)
