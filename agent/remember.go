@@ -10,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
+	"github.com/hearsay-gossip/hearsay/internal/placement"
 )
 
 // nodeMeta reads NodeMeta. Its limits are those within which the catalog shows metadata.
@@ -53,6 +54,9 @@ func (a *Agent) published(kept datadir.State) map[string][]byte {
 	}
 	configured, _ := a.cfg.nodeMeta() // it is valid
 	maps.Copy(meta, configured)
+	if a.cfg.OffRing {
+		meta[placement.OffRingKey] = []byte("1")
+	}
 	if len(a.disk.registered) == 0 {
 		meta[catalog.VersionKey] = []byte(a.build.Version)
 	}

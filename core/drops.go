@@ -34,7 +34,7 @@ func (m *Machine) ignores(id member.NodeID, t wire.Type) bool {
 // answers of a member that has left, since its goodbye may have overtaken them.
 func (m *Machine) takesFromGone(id member.NodeID, t wire.Type) bool {
 	switch t {
-	case wire.TypeRecord, wire.TypeState, wire.TypeDelta, wire.TypeAdvert, wire.TypeAccuse, wire.TypeLeave, wire.TypeSyncState:
+	case wire.TypeRecord, wire.TypeState, wire.TypeDelta, wire.TypeAdvert, wire.TypeRemains, wire.TypeAccuse, wire.TypeLeave, wire.TypeSyncState:
 		return true
 	case wire.TypeRelay, wire.TypeRelayAck, wire.TypeReport, wire.TypeAnswer:
 		v, _ := m.swim.Lookup(id)

@@ -131,12 +131,11 @@ func TestAMemberInItsGracePeriodHasAStandIn(t *testing.T) {
 func TestANewNodeEndsAGracePeriodWhenTheOthersDo(t *testing.T) {
 	for name, c := range map[string]struct {
 		leaves, optIn bool
-		want          string
 	}{
-		"a dead member":                {want: "suspect z1 200"},
-		"a member that has left":       {leaves: true, want: "suspect  100"},
-		"the same, if members opt in":  {leaves: true, optIn: true, want: "off"},
-		"a dead member that opted in ": {optIn: true, want: "suspect z1 200"},
+		"a dead member":                {},
+		"a member that has left":       {leaves: true},
+		"the same, if members opt in":  {leaves: true, optIn: true},
+		"a dead member that opted in ": {optIn: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newGraceLab(t, 5, ring.Options{OptIn: c.optIn})
@@ -148,8 +147,7 @@ func TestANewNodeEndsAGracePeriodWhenTheOthersDo(t *testing.T) {
 			l.Advance(40 * time.Second)
 			l.Start(5)
 			l.passGrace(4, -time.Second)
-			l.requirePlace(4, "suspect z1 200", 0, 1, 2, 3)
-			l.requirePlace(4, c.want, 5)
+			l.requirePlace(4, "suspect z1 200", 0, 1, 2, 3, 5)
 			l.passGrace(4, time.Second)
 			l.requirePlace(4, "off", 0, 1, 2, 3, 5)
 			l.Restart(5)

@@ -50,6 +50,8 @@ type Member struct {
 	// Weight is the capacity of the member in percent of a normal one; 0 means 100, and
 	// WeightMax is the most. If it is negative, the member is not on the ring.
 	Weight int
+
+	dead bool // it is on the ring only because it is held
 }
 
 // Options says how a ring is made. All nodes of a cluster need the same ones. The zero value of
@@ -69,7 +71,8 @@ type Options struct {
 	WeightKey string
 	// OptIn leaves members off the ring that publish no weight, such as mere clients of the
 	// cluster. Metadata arrives in the order in which a member has written it. So if a member
-	// publishes its weight last, the others know the rest when they place it.
+	// publishes its weight last, the others know the rest when they place it. The command
+	// "hearsay agent" always has to opt in, even without this option.
 	OptIn bool
 	// Grace is how long a member keeps its keys after it has left or died: up to 24 hours, default none. Meanwhile the
 	// member counts as a suspect and has a stand-in, and if it returns with its ID, no key moves. Choose more than a restart
@@ -89,8 +92,9 @@ type Options struct {
 	//
 	// Only [Follow] and [Of] support Grace, and only for a real or simulated node itself, not for a type that wraps a node.
 	//
-	// A node that starts after a member has left cannot know that member's zone and weight, not even a weight of 0, and so
-	// disagrees with the others until the period ends. The package documentation has the details.
+	// A node that starts after a member has left learns that member's zone and weight when it joins. With a ZoneKey or
+	// WeightKey of your own, this works only for values of up to 64 bytes that are among the member's shortest entries of
+	// metadata, about 700 bytes in all.
 	Grace time.Duration
 }
 
@@ -133,7 +137,7 @@ func (o Options) read(m Member, meta placement.Values) Member {
 	m.Zone = meta.Zone
 	weight, err := strconv.Atoi(meta.Weight)
 	switch {
-	case err != nil && o.OptIn, err == nil && weight == 0:
+	case err != nil && (o.OptIn || meta.OffRing), err == nil && weight == 0:
 		m.Weight = -1
 	case err != nil || weight < 0:
 		m.Weight = WeightNormal

@@ -22,6 +22,7 @@ type Ring struct {
 	owners    []uint32
 
 	all, well census // of all members, and of those that are not suspect
+	hasOwners bool   // some member is not dead
 }
 
 // census is a number of members, and of the zones in which they are.
@@ -50,6 +51,7 @@ func (r *Ring) With(members []Member) *Ring {
 	next := &Ring{opts: r.opts, members: on}
 	next.numberZones()
 	next.all, next.well = next.count(nil, false), next.count(nil, true)
+	next.hasOwners = slices.ContainsFunc(on, func(m Member) bool { return !m.dead })
 	next.takeTokens(r)
 	return next
 }

@@ -60,6 +60,7 @@ func FuzzLate(f *testing.F)        { fuzzBody(f, wire.TypeLate) }
 func FuzzOpinion(f *testing.F)     { fuzzBody(f, wire.TypeOpinion) }
 func FuzzCoordinate(f *testing.F)  { fuzzBody(f, wire.TypeCoordinate) }
 func FuzzObserved(f *testing.F)    { fuzzBody(f, wire.TypeObserved) }
+func FuzzRemains(f *testing.F)     { fuzzBody(f, wire.TypeRemains) }
 func FuzzRejection(f *testing.F)   { fuzzBody(f, wire.TypeRejection) }
 func FuzzClock(f *testing.F)       { fuzzBody(f, wire.TypeClock) }
 

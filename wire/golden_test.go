@@ -116,6 +116,8 @@ func blank(t wire.Type) decoder {
 		return new(wire.Late)
 	case wire.TypeObserved:
 		return new(wire.Observed)
+	case wire.TypeRemains:
+		return new(wire.Remains)
 	case wire.TypeRejection:
 		return new(wire.Rejection)
 	case wire.TypeCoordinate:
@@ -169,7 +171,7 @@ type golden struct {
 
 // goldens returns all goldens, in the order of the types.
 func goldens() []golden {
-	return slices.Concat(probeGoldens, recordGoldens, metadataGoldens, syncGoldens, joinGoldens, broadcastGoldens, coordinateGoldens, opinionGoldens, sharedGoldens, clockGoldens, refusalGoldens, lateGoldens, observedGoldens, rejectionGoldens, flowGoldens, routeGoldens, saveGoldens, syncStateGoldens)
+	return slices.Concat(probeGoldens, recordGoldens, metadataGoldens, syncGoldens, joinGoldens, broadcastGoldens, coordinateGoldens, opinionGoldens, sharedGoldens, clockGoldens, refusalGoldens, lateGoldens, observedGoldens, rejectionGoldens, flowGoldens, routeGoldens, saveGoldens, syncStateGoldens, remainsGoldens)
 }
 
 func goldenNamed(tb testing.TB, name string) golden {

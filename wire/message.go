@@ -71,6 +71,7 @@ const (
 	TypeSaved
 	TypeSyncState
 	TypeCongested
+	TypeRemains
 	typeEnd
 )
 
@@ -133,6 +134,7 @@ var kinds = [typeEnd]kind{
 	TypeSaved:           kindOf[Saved]("saved"),
 	TypeSyncState:       kindOf[SyncState]("sync-state"),
 	TypeCongested:       kindOf[Congested]("congested"),
+	TypeRemains:         kindOf[Remains]("remains"),
 }
 
 type kind struct {

@@ -125,6 +125,7 @@ func TestSmallestBodies(t *testing.T) {
 		{&wire.Accuse{Claim: member.Claim{State: member.Suspect}}, 36},
 		{&wire.MetaWrite{Entry: entry}, 87},
 		{&wire.Advert{}, 18},
+		{&wire.Remains{Pairs: wire.Pairs{}}, 17},
 		{deltaOf(wire.Delta{}), 20},
 		{&wire.State{}, 84},
 		{&wire.Referral{Addr: loopback}, 11},
@@ -183,7 +184,7 @@ func TestTypeNumbers(t *testing.T) {
 		29: "sketch-want", 30: "sketch", 31: "dots", 32: "round", 33: "opinion", 34: "write-broadcasts", 35: "slices", 36: "gist", 37: "clock",
 		38: "refusal", 39: "direct", 40: "late", 41: "observed", 42: "rejection", 43: "flow",
 		44: "detour", 45: "fragment", 46: "fragment-ack", 47: "padding", 48: "context", 49: "echo", 50: "unsure", 51: "published",
-		52: "state", 53: "referral", 54: "save", 55: "saved", 56: "sync-state", 57: "congested",
+		52: "state", 53: "referral", 54: "save", 55: "saved", 56: "sync-state", 57: "congested", 58: "remains",
 	}
 	for n := range 256 {
 		typ := wire.Type(n)

@@ -230,6 +230,9 @@ func anyOf(typ wire.Type) *rapid.Generator[decoder] {
 			return c
 		case wire.TypeObserved:
 			return &wire.Observed{Addr: anyAddr.Draw(t, "address")}
+		case wire.TypeRemains:
+			key, value := rapid.StringN(1, 8, 32).Draw(t, "key"), rapid.SliceOfN(rapid.Byte(), 0, 200).Draw(t, "value")
+			return &wire.Remains{Owner: member.NodeID{1}, Epoch: member.Epoch(rapid.Uint32().Draw(t, "epoch")), Pairs: wire.Pairs(nil).With(key, value)}
 		case wire.TypeRejection:
 			return &wire.Rejection{Reason: rapid.SliceOfN(rapid.Byte(), 1, wire.ReasonMax).Draw(t, "reason")}
 		case wire.TypeCoordinate:

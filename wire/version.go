@@ -11,6 +11,8 @@ const (
 	ProtocolVersion Protocol = 9
 	// ProtocolCancel is the first version that knows [CallCanceled].
 	ProtocolCancel Protocol = 9
+	// ProtocolRemains is the first version that knows [Remains].
+	ProtocolRemains Protocol = 9
 	// ProtocolOldest is the oldest version that a live member may speak.
 	ProtocolOldest Protocol = 8
 	// ReleaseOldest is the first release that speaks [ProtocolOldest].

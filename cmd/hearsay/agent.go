@@ -97,6 +97,7 @@ func list(values []string) []string { return plaintext.List(strings.Join(values,
 func (c *agentCmd) config() (agent.Config, error) {
 	cfg := setting.Config[agent.Config](&c.Values)
 	cfg.Version = version()
+	cfg.OffRing = true
 	cfg.DataDir = dataDir(c.Data)
 	cfg.Seeds = seeds(c.Join)
 	cfg.NodeMeta = c.NodeMeta                                   // a value may have spaces

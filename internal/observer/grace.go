@@ -12,6 +12,8 @@ import (
 // to a node that starts later, so the nodes agree on the end of the period without telling each other. Only a node that was
 // frozen or cut off can have another time, because it learned of the end late, or took the member for dead too early.
 //
+// A node that did not see a member leave takes its zone and weight from the remains that came with the member's record.
+//
 // Invariant: a member that is off the ring stays off until it is live again. The time alone would not ensure that, because
 // a dead member's late goodbye gives it a new time.
 
@@ -38,10 +40,13 @@ func (g *grace) noteMeta(keys placement.Keys, before placement.Table, e *core.Ev
 	if !known {
 		values = before[e.ID]
 	}
-	if e.Key == keys.Zone {
+	switch e.Key {
+	case keys.Zone:
 		values.Zone = string(e.Value)
-	} else {
+	case keys.Weight:
 		values.Weight = string(e.Value)
+	default:
+		values.OffRing = len(e.Value) > 0
 	}
 	if g.written == nil {
 		g.written = make(map[member.NodeID]placement.Values)
@@ -62,6 +67,7 @@ func (o *Observer) applyGrace(now time.Time, keys placement.Keys, before, table 
 			if written, has := g.written[v.ID]; has {
 				values = written
 			}
+			values = values.Or(keys.Read(func(key string) []byte { return o.lens.Machine.MetaRemaining(v.ID, key) }))
 		}
 		kept = kept && !v.Flapping
 		wasKept := before[v.ID].Kept
@@ -79,11 +85,13 @@ func (o *Observer) applyGrace(now time.Time, keys placement.Keys, before, table 
 			}
 		}
 		isAnnounced := kept && !v.Claim.State.Gone() // by its join or its return
-		if kept != wasKept && !isAnnounced && before != nil {
+		values.Kept, values.Epoch = true, v.Claim.Epoch
+		hasNewValues := kept && v.Claim.State == member.Left && values != before[v.ID] // its remains have come late
+		if (kept != wasKept || hasNewValues) && !isAnnounced && before != nil {
 			changed = append(changed, v.ID)
 		}
 		if kept {
-			table[v.ID] = placement.Values{Zone: values.Zone, Weight: values.Weight, Kept: true, Epoch: v.Claim.Epoch}
+			table[v.ID] = values
 		} else {
 			off[v.ID] = true
 		}

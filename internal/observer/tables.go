@@ -1,7 +1,6 @@
 package observer
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -24,6 +23,7 @@ type tables struct {
 	graces   map[placement.Keys]*grace          // for the keys that have a grace period
 	placed   time.Time                          // when this node last changed one of those keys
 	outdated bool
+	remains  uint64 // [core.Machine.RemainsTaken] at the last Poll
 	waits    map[member.NodeID]*wait
 	// quiet has the members whose wait has ended without an event since the last Settle.
 	quiet []member.NodeID
@@ -57,7 +57,7 @@ func (o *Observer) Tables() map[placement.Keys]placement.Table { return o.tables
 
 func (t *tables) noteMeta(m *core.Machine, now time.Time, e *core.Event) {
 	for keys, table := range t.of {
-		if e.Key == keys.Zone || e.Key == keys.Weight {
+		if e.Key == keys.Zone || e.Key == keys.Weight || e.Key == placement.OffRingKey {
 			t.outdated = true
 			if g := t.graces[keys]; g != nil {
 				g.noteMeta(keys, table, e)
@@ -113,10 +113,11 @@ func (t *tables) endWaits(m *core.Machine, now time.Time) {
 		t.waits = nil // a map keeps its memory
 	}
 	for _, g := range t.graces {
-		if !g.next.IsZero() && !now.Before(g.next) {
+		if (!g.next.IsZero() && !now.Before(g.next)) || t.remains != m.RemainsTaken() {
 			t.outdated = true
 		}
 	}
+	t.remains = m.RemainsTaken()
 }
 
 func (t *tables) deadline() (next time.Time) {
@@ -166,15 +167,16 @@ func (t *tables) read(m *core.Machine, keys placement.Keys, before placement.Tab
 		if v.Claim.State == member.Left {
 			continue
 		}
-		zone, _ := m.Meta(v.ID, keys.Zone)
-		weight, _ := m.Meta(v.ID, keys.Weight)
-		values := placement.Values{Zone: string(zone), Weight: string(weight)}
+		values := keys.Read(func(key string) []byte {
+			value, _ := m.Meta(v.ID, key)
+			return value
+		})
 		if w := t.waits[v.ID]; w != nil {
 			earlier, wasPlaced := before[v.ID]
 			if w.arriving && !wasPlaced {
 				continue
 			}
-			values = placement.Values{Zone: cmp.Or(values.Zone, earlier.Zone), Weight: cmp.Or(values.Weight, earlier.Weight)}
+			values = values.Or(earlier)
 		}
 		table[v.ID] = values
 	}

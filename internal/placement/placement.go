@@ -5,10 +5,15 @@
 package placement
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/wire"
 )
+
+// OffRingKey marks a member that is on a ring only if it publishes a weight.
+const OffRingKey = wire.OffRingKey
 
 // Keys are the keys of the metadata that place a member on a ring, together with the ring's grace period.
 type Keys struct {
@@ -19,9 +24,20 @@ type Keys struct {
 // Values are a member's values for some [Keys]. A missing key has an empty value.
 type Values struct {
 	Zone, Weight string
+	OffRing      bool // the member publishes [OffRingKey]
 	// Kept is set only with a grace period. The member is then on the ring even if LiveMembers lacks it, as a suspect in Epoch.
 	Kept  bool
 	Epoch member.Epoch
+}
+
+// Read returns the values of a member, given a function that reads its metadata.
+func (k Keys) Read(meta func(key string) []byte) Values {
+	return Values{Zone: string(meta(k.Zone)), Weight: string(meta(k.Weight)), OffRing: len(meta(OffRingKey)) > 0}
+}
+
+// Or returns the metadata of v, and that of other where v has none.
+func (v Values) Or(other Values) Values {
+	return Values{Zone: cmp.Or(v.Zone, other.Zone), Weight: cmp.Or(v.Weight, other.Weight), OffRing: v.OffRing || other.OffRing}
 }
 
 // Table has the values of the members. It lacks a member until the member's first metadata has arrived, and keeps the

@@ -49,6 +49,9 @@ type Syncer struct {
 	unsigned  unsignedStates
 	drops     Drops
 
+	remains      map[member.NodeID]*wire.Remains // of members that have left
+	remainsTaken uint64
+
 	// Reused.
 	advert wire.Advert
 	want   wire.Want
@@ -284,8 +287,14 @@ func (d *Syncer) DropOutdated() {
 		if e.ID == self {
 			continue
 		}
+		if r := d.remains[e.ID]; r != nil && !d.isCurrent(r) {
+			delete(d.remains, e.ID)
+		}
 		switch e.Kind {
 		case effect.MemberLeft, effect.MemberForgotten:
+			if e.Kind == effect.MemberLeft {
+				d.keepRemains(e.ID, e.Claim.Epoch)
+			}
 			delete(d.announced, e.ID)
 			d.metadata.Drop(e.ID)
 		case effect.MemberJoined, effect.MemberUpdated, effect.MemberRefuted, effect.MemberDied:

@@ -95,12 +95,10 @@ func (w *world) checkGraces(flapping map[member.NodeID]bool) {
 	disputed := func(on ring.Member) bool {
 		return flapping[on.ID] || slices.ContainsFunc(w.ready(), func(p *program) bool {
 			m, _ := p.LookupID(on.ID)
-			placed, _ := p.graced.Ring().Member(on.ID)
 			sinceEnd := p.Now().Sub(m.Since) - w.grace
 			hasJustEnded := sinceEnd >= 0 && sinceEnd < ringsAgree
-			lacksMetadata := m.State == member.Left && placed.Weight == ring.WeightNormal
 			isCloseCall := p.wentAfterNamesake(&m, 9500*time.Millisecond, 10*time.Second)
-			return !m.Live() && (hasJustEnded || lacksMetadata || isCloseCall || (sinceEnd < 0 && w.wentAroundCut(on.ID)))
+			return !m.Live() && (hasJustEnded || isCloseCall || (sinceEnd < 0 && w.wentAroundCut(on.ID)))
 		})
 	}
 	var want string
