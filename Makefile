@@ -52,7 +52,7 @@ fuzz: ## each fuzz target for FUZZ executions, from its corpus
 
 PLANS ?= 1500
 stores: ## KV stores without the rest of the protocol, for PLANS random seeds
-	$(GO) run ./sim/stores/run -runs=$(PLANS)
+	$(GO) run ./internal/sim/stores/run -runs=$(PLANS)
 
 WEEKS ?= 5
 FLEET ?= 10
@@ -67,10 +67,10 @@ swarm: ## random faults for five minutes, on seeds that follow from the commit
 	$(GO) run ./cmd/hearsay sim swarm --seed=$$(tools/seed) --for=5m --marks
 
 canary: ## a handful of broken builds, each of which the swarm must catch
-	$(GO) run ./sim/mutants/run map-order never-refute heal-off malformed-panics suspicion-zero budget-off harmless-memory
+	$(GO) run ./internal/sim/mutants/run map-order never-refute heal-off malformed-panics suspicion-zero budget-off harmless-memory
 
 mutants: ## every broken build until it is caught
-	$(GO) run ./sim/mutants/run
+	$(GO) run ./internal/sim/mutants/run
 
 model: ## the model of claims, exhaustively, and its mutants; needs spin and a C compiler
 	test/model/check
@@ -93,7 +93,7 @@ cross: ## build and vet for every system and architecture we support
 # The tests of large messages hold more than 1 GB, and five times that does not fit into 32 bits.
 ARCH32 ?= 386
 test32: ## the core where int has 32 bits; ".ci/run test32" uses an emulator if it must
-	GOGC=100 LARGE_TESTS=1 GOARCH=$(ARCH32) $(GO) test -timeout=80m ./member/... ./wire/... ./core/...
+	GOGC=100 LARGE_TESTS=1 GOARCH=$(ARCH32) $(GO) test -timeout=80m ./member/... ./internal/wire/... ./internal/core/...
 
 picture: ## the pictures in the documentation; needs chromium and npm
 	cd test/e2e/browser && npm ci --no-audit --no-fund && $(GO) test -count=1 -run 'TestDemo|TestExplorer' . -args -pictures=../../../docs

@@ -22,7 +22,7 @@ import (
 var rewrite = flag.Bool("rewrite", false, "rewrite the comments of what is declared in another package")
 
 // packages are the directories that declare what this package has aliases of.
-var packages = []string{"view", "core", "core/broadcast", "core/swim", "wire"}
+var packages = []string{"view", "internal/core", "internal/core/broadcast", "internal/core/swim", "internal/wire"}
 
 // TestAliasesAreDocumented checks that an alias of a type or constant has the same documentation as
 // the original, which few readers look up. That includes the fields and methods of types, because

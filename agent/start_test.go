@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/rotation"
 	"github.com/hearsay-gossip/hearsay/seal"
-	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
 // logText collects the log of an agent.

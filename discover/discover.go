@@ -27,7 +27,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 )
 
 // Services holds the services of a node, and those that it knows of others. Its methods are safe

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/hearsay-gossip/hearsay/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 )
 
 // resultsMax bounds the results that are remembered. A program asks for few services, unless it passes on its clients' names.

@@ -14,7 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
-	"github.com/hearsay-gossip/hearsay/internal/oracle"
+	"github.com/hearsay-gossip/hearsay/internal/sim/oracle"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

@@ -3,7 +3,7 @@ package sim
 import (
 	"net/netip"
 
-	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/core"
 )
 
 // Readdress gives a running node another address, of which it learns at once. Packets on their way

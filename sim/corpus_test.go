@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/core/draw"
+	"github.com/hearsay-gossip/hearsay/internal/core"
+	"github.com/hearsay-gossip/hearsay/internal/core/draw"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )

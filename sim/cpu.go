@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/core"
 )
 
 // CPU is the processors that some nodes share, or the quota of one node. The zero value has no limit.

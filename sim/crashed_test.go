@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // hostsRefuse returns a network whose hosts outlive their nodes.

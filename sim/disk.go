@@ -6,9 +6,9 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
-	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/core"
+	"github.com/hearsay-gossip/hearsay/internal/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/core/facts"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )

@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

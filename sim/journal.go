@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
-	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/core"
+	"github.com/hearsay-gossip/hearsay/internal/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
 // saveDelay is how long a data directory gathers the changes for which nobody waits.

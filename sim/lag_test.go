@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/core"
+	"github.com/hearsay-gossip/hearsay/internal/core/facts"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 

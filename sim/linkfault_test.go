@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/core"
 )
 
 // wired is two nodes that do not know each other, so that only the packets of a test pass between them.

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/core"
 )
 
 // Meddler decides the fate of single packets, in addition to the [Network].

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/core"
 )
 
 // meddling is a function that decides the fate of each packet.

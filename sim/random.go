@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/draw"
-	"github.com/hearsay-gossip/hearsay/wire"
+	"github.com/hearsay-gossip/hearsay/internal/core/draw"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 )
 
 // shiftSeed maps [Options.Seed] to the random seed of a cluster. Only the tests of this package replace it,

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/core"
 )
 
 // WaitReady lets time pass until the node has the members, metadata and shared facts of its cluster, or is

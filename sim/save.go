@@ -3,9 +3,9 @@ package sim
 import (
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/core/facts"
-	"github.com/hearsay-gossip/hearsay/sim/internal/storage"
+	"github.com/hearsay-gossip/hearsay/internal/core"
+	"github.com/hearsay-gossip/hearsay/internal/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/sim/storage"
 )
 
 // A simulated disk takes saveTime for a save that somebody waits for. While it hangs, the save fails after

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/core/effect"
-	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/core"
+	"github.com/hearsay-gossip/hearsay/internal/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/core/facts"
 )
 
 // clockReports collects reports of wrong clocks: the reporter, the subject and the offset.

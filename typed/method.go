@@ -10,8 +10,8 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // defaultLimit lets a handler that waits for one round trip of 10 ms answer 6,400 calls a second. A higher limit would

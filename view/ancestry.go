@@ -3,8 +3,8 @@ package view
 import (
 	"encoding/binary"
 
-	"github.com/hearsay-gossip/hearsay/core/facts"
-	"github.com/hearsay-gossip/hearsay/wire"
+	"github.com/hearsay-gossip/hearsay/internal/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 )
 
 // ancestry is the version vector of a value in a register: it says which earlier values it

@@ -9,9 +9,9 @@ import (
 	"hash/fnv"
 	"math"
 
-	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/core/facts"
-	"github.com/hearsay-gossip/hearsay/wire"
+	"github.com/hearsay-gossip/hearsay/internal/core"
+	"github.com/hearsay-gossip/hearsay/internal/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 )
 
 // Counter is a number that many nodes may change at the same time. No change is lost, and all

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/core/facts"
 )
 
 // Errors of saved state.

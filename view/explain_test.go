@@ -3,7 +3,7 @@ package view
 import (
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/core/effect"
 )
 
 func TestSentencesCountOneAndMany(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/census"
+	"github.com/hearsay-gossip/hearsay/internal/core/census"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

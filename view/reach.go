@@ -3,7 +3,7 @@ package view
 import (
 	"context"
 
-	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/core"
 )
 
 // awaiter is a [Replica] that can wait for its machine. Real and simulated nodes can.

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/core/facts"
 )
 
 // ByValue returns f with revisions that count only changes of what a key holds: a write of the value and

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/hearsay-gossip/hearsay/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/core/facts"
 )
 
 // Set is a set of strings that many nodes may change at the same time. If one node removes an

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/core/facts"
-	"github.com/hearsay-gossip/hearsay/core/sorted"
+	"github.com/hearsay-gossip/hearsay/internal/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/core/sorted"
 )
 
 // Change is one of the changes that [Facts.Watch] returns.

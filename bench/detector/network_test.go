@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/hearsay-gossip/hearsay/core"
 	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
+	"github.com/hearsay-gossip/hearsay/internal/core"
 )
 
 // The loss and delay of a packet depend on the random seed, its link and its number

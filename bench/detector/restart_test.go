@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/core"
 )
 
 // A node whose contact is down at first finds the contact later, as a real node does, and not only

@@ -22,8 +22,8 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent"
-	"github.com/hearsay-gossip/hearsay/agent/configfile"
-	"github.com/hearsay-gossip/hearsay/agent/dns"
+	"github.com/hearsay-gossip/hearsay/internal/agent/configfile"
+	"github.com/hearsay-gossip/hearsay/internal/agent/dns"
 	"github.com/hearsay-gossip/hearsay/internal/agent/doctor"
 	"github.com/hearsay-gossip/hearsay/internal/agent/memory"
 	"github.com/hearsay-gossip/hearsay/internal/agent/reload"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent"
-	"github.com/hearsay-gossip/hearsay/agent/configfile"
 	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/internal/agent/configfile"
 	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/agent/definition"
+	"github.com/hearsay-gossip/hearsay/internal/agent/definition"
 )
 
 func TestACheckOfAFileReachesTheAgentUnchanged(t *testing.T) {

@@ -19,10 +19,10 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent"
-	"github.com/hearsay-gossip/hearsay/agent/configfile"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/configfile"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
 	"github.com/hearsay-gossip/hearsay/internal/atomicfile"
 	"github.com/hearsay-gossip/hearsay/seal"

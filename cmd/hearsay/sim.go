@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/hearsay-gossip/hearsay/agent/ui"
+	"github.com/hearsay-gossip/hearsay/internal/agent/ui"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/clustercmd"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/spreadcmd"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/swarmcmd"

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
 func TestANodeThatGivesUpItsFactsIsNoLongerLoaded(t *testing.T) {

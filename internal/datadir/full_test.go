@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/snapshot"
-	"github.com/hearsay-gossip/hearsay/snapshot/snapshottest"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot/snapshottest"
 )
 
 // tight is a disk that counts the files that are begun, and has no room for them while it is full.

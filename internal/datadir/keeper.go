@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/errno"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
 // Errors of opening and saving, beside those of package snapshot.

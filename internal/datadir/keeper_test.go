@@ -17,9 +17,9 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot/snapshottest"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/snapshot"
-	"github.com/hearsay-gossip/hearsay/snapshot/snapshottest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/core/catchup"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

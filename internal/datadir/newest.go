@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/snapshot"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 )
 
 // newestFile names the newest file of the services. Without that file the older ones would open as if they

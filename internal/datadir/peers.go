@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/core/catchup"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

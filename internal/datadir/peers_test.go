@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
 func TestANodeExpectsThePeersThatWereLive(t *testing.T) {

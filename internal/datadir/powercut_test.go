@@ -10,8 +10,8 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/errno"
 	"github.com/hearsay-gossip/hearsay/internal/lab/powercut"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/seal"
-	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
 func mustSucceed(t *testing.T, err error) {

@@ -8,9 +8,9 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
 // PeersMax bounds the peers remembered. A thousand contacts find any cluster

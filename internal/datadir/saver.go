@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/snapshot"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 )
 
 const (

@@ -14,9 +14,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot/snapshottest"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/snapshot"
-	"github.com/hearsay-gossip/hearsay/snapshot/snapshottest"
 )
 
 func configOf(disk snapshot.FS, dir string) Config {

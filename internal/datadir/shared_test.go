@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/seal"
-	"github.com/hearsay-gossip/hearsay/snapshot"
 )
 
 func TestAnAgentWithoutAnOwnerLeavesItsDataOnlyToASuccessor(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/hearsay-gossip/hearsay/internal/hang"
-	"github.com/hearsay-gossip/hearsay/snapshot"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 )
 
 // probeFile, in the data directory, is written to show that the disk works while nothing is saved.

@@ -7,10 +7,10 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // pingsMax is how many pings of one size are sent before they count as dropped. A path that loses

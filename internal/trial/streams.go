@@ -13,17 +13,17 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/errno"
 	"github.com/hearsay-gossip/hearsay/internal/mss"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 const (
 	// frameSize is the size of the ping on a stream. It fills a packet, also a jumbo frame. The TLS
 	// handshake fills an ordinary packet in each direction.
 	frameSize = 10 << 10
-	// streamOpening is the first byte of a stream in package transport/stream.
+	// streamOpening is the first byte of a stream in package internal/transport/stream.
 	streamOpening = 0x01
 )
 

@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // Fault says how a trial of one protocol failed. It is empty if the trial succeeded.

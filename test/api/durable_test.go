@@ -17,8 +17,8 @@ import (
 	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/sim"
-	"github.com/hearsay-gossip/hearsay/snapshot"
 	"github.com/hearsay-gossip/hearsay/typed"
 	"github.com/hearsay-gossip/hearsay/view"
 )

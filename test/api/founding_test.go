@@ -9,7 +9,7 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/core/catchup"
 )
 
 // unloaded returns why a node is not loaded now.

@@ -17,10 +17,10 @@ import (
 	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/internal/transport/stream"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
-	"github.com/hearsay-gossip/hearsay/transport/stream"
 	"github.com/hearsay-gossip/hearsay/transport/udp"
 )
 

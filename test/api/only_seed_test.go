@@ -7,7 +7,7 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/core/catchup"
 )
 
 func TestARebuiltOnlySeedIsReadyOnlyWithItsClustersKeys(t *testing.T) {

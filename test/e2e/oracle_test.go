@@ -11,7 +11,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/oracle"
+	"github.com/hearsay-gossip/hearsay/internal/sim/oracle"
 )
 
 // judge makes KV writes at agents, one at a time, and shows the oracle what all agents answer. It is as much of an

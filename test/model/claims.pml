@@ -145,7 +145,7 @@ inline hear_accusation(i, l, s, expected) {
 	fi
 }
 
-/* raise is signer.raise of core/swim: the subject refutes, or its record changes. */
+/* raise is signer.raise of internal/core/swim: the subject refutes, or its record changes. */
 inline raise() {
 #ifdef REFUTES_IN_THE_SAME_LIFE
 	skip

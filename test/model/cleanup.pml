@@ -1,5 +1,5 @@
 /*
- * A tombstone is forgotten while members are dead: the rules of core/facts/absent.go and collect.go.
+ * A tombstone is forgotten while members are dead: the rules of internal/core/facts/absent.go and collect.go.
  * See README.md for what is and is not in it.
  *
  * Member 0 has deleted a key. Member 2 may write the key with an earlier time, for as long as it has not

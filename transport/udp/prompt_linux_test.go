@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/hearsay-gossip/hearsay/internal/transport/transporttest"
 	"github.com/hearsay-gossip/hearsay/transport"
-	"github.com/hearsay-gossip/hearsay/transport/transporttest"
 )
 
 // opener opens a transport that the test closes.

@@ -16,9 +16,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/agent/recent"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/recent"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

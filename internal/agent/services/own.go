@@ -7,7 +7,7 @@ import (
 )
 
 // own changes what this node offers: services with their checks, and checks of the node itself. The
-// methods are described with those of package agent/catalog.
+// methods are described with those of package internal/agent/catalog.
 type own struct {
 	*step
 	indexes   *indexes

@@ -9,7 +9,7 @@ import (
 )
 
 // reader answers questions about the whole catalogue. Callers must not change what it returns. The
-// methods are described with those of package agent/catalog.
+// methods are described with those of package internal/agent/catalog.
 //
 // Changes wait for readers. So no method does work for each instance of the cluster: callers ask for one service
 // at a time.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent"
-	"github.com/hearsay-gossip/hearsay/agent/reach"
+	"github.com/hearsay-gossip/hearsay/internal/agent/reach"
 	"github.com/hearsay-gossip/hearsay/internal/trace"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"

@@ -10,9 +10,9 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/hearsay-gossip/hearsay/internal/transport/transporttest"
 	"github.com/hearsay-gossip/hearsay/transport"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
-	"github.com/hearsay-gossip/hearsay/transport/transporttest"
 	"github.com/hearsay-gossip/hearsay/transport/udp"
 )
 

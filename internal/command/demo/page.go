@@ -9,8 +9,8 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent"
-	"github.com/hearsay-gossip/hearsay/agent/ui"
 	"github.com/hearsay-gossip/hearsay/discover"
+	"github.com/hearsay-gossip/hearsay/internal/agent/ui"
 	"github.com/hearsay-gossip/hearsay/internal/errno"
 )
 

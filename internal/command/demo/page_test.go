@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent"
-	"github.com/hearsay-gossip/hearsay/agent/httpapi"
+	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/member"

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/agent/definition"
+	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/definition"
 )
 
 // folder is what Consul's configuration directory holds.

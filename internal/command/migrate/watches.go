@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/agent/definition"
+	"github.com/hearsay-gossip/hearsay/internal/agent/definition"
 	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
 )
 

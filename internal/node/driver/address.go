@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/netip"
 
-	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/node/advertise"
 	"github.com/hearsay-gossip/hearsay/internal/node/misplaced"
 	"github.com/hearsay-gossip/hearsay/internal/node/streams"

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/internal/sigcache"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 func TestANodeWithItsOwnCacheVerifiesWhatOthersHaveVerified(t *testing.T) {

@@ -3,8 +3,8 @@ package driver
 import (
 	"errors"
 
-	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/core"
+	"github.com/hearsay-gossip/hearsay/internal/core/catchup"
 )
 
 // Loading is the status of package catchup as readers see it.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/core"
-	"github.com/hearsay-gossip/hearsay/core/copies"
+	"github.com/hearsay-gossip/hearsay/internal/core"
+	"github.com/hearsay-gossip/hearsay/internal/core/copies"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/view"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // WaitReplicated waits until the given number of live members have a write; 0 means all of them. See [core.Replicate].

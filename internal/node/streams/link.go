@@ -10,9 +10,9 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
 	"github.com/hearsay-gossip/hearsay/internal/reuse"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // link is one stream to a peer. A goroutine reads from it while it is open, and another one

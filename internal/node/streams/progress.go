@@ -4,7 +4,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/wire"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 )
 
 // On a narrow link one frame may take minutes. Only its receiver can tell that from a stream that hangs, since the

@@ -1,6 +1,6 @@
 package streams
 
-import "github.com/hearsay-gossip/hearsay/wire"
+import "github.com/hearsay-gossip/hearsay/internal/wire"
 
 // queue holds the frames that wait on one link, in two classes. Control frames go first, so that
 // joins and anti-entropy need not wait for large messages. But every fifth frame is a bulk frame

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/wire"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 )
 
 func TestControlFramesPassBulkButDoNotStarveIt(t *testing.T) {

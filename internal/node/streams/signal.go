@@ -3,7 +3,7 @@ package streams
 import (
 	"bytes"
 
-	"github.com/hearsay-gossip/hearsay/wire"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 )
 
 // signal is a set of things that one end of a link tells the other. It travels as a frame that has only a

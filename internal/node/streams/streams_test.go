@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 var ring = seal.DevRing("test")

@@ -146,7 +146,7 @@ func (p *page) playsAsEpidemic() {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	runs, err := os.ReadFile(filepath.Join("..", "..", "..", "agent", "ui", "testdata", "runs.json"))
+	runs, err := os.ReadFile(filepath.Join("..", "..", "..", "internal", "agent", "ui", "testdata", "runs.json"))
 	if err != nil {
 		p.t.Fatal(err)
 	}

@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/net/ipv4"
 
-	"github.com/hearsay-gossip/hearsay/core"
+	"github.com/hearsay-gossip/hearsay/internal/core"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/seal"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // network is the two sockets of all stand-ins. They listen at every address of the loopback device.

@@ -18,7 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/meter"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/picture"
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
-	"github.com/hearsay-gossip/hearsay/sim/scenario"
+	"github.com/hearsay-gossip/hearsay/internal/sim/scenario"
 )
 
 // Cluster is the command "sim cluster".
@@ -47,7 +47,7 @@ func (*Cluster) Help() string {
 		"Invariants are checked continuously, and a violation ends the run. Built-in scenarios: " + names() + ".\n\n" +
 		"You can also write your own scenario as a text file. " +
 		"The language is described in docs/reference/simulator.md, and --show prints examples. " +
-		"In hearsay's source, go doc ./sim/scenario lists every word of the language, " +
+		"In hearsay's source, go doc ./internal/sim/scenario lists every word of the language, " +
 		"and go doc ./internal/command/simcmd/clustercmd describes the fields of --json and --csv."
 }
 

@@ -20,7 +20,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/clitest"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/meter"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
-	"github.com/hearsay-gossip/hearsay/sim/scenario"
+	"github.com/hearsay-gossip/hearsay/internal/sim/scenario"
 )
 
 // run parses and runs a command line in process.

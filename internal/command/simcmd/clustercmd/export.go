@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
-	"github.com/hearsay-gossip/hearsay/sim/scenario"
+	"github.com/hearsay-gossip/hearsay/internal/sim/scenario"
 )
 
 // document is a JSON object whose fields are in order.

@@ -10,8 +10,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/argument"
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/sim/scenario"
 	"github.com/hearsay-gossip/hearsay/sim"
-	"github.com/hearsay-gossip/hearsay/sim/scenario"
 )
 
 // Conditions holds the flags for the conditions of a cluster. Those that are not given come

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
-	"github.com/hearsay-gossip/hearsay/sim/scenario"
+	"github.com/hearsay-gossip/hearsay/internal/sim/scenario"
 )
 
 // memberlist holds the settings of a preset of hashicorp/memberlist that its formulas need

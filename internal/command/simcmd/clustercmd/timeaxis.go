@@ -12,7 +12,7 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/picture"
-	"github.com/hearsay-gossip/hearsay/sim/scenario"
+	"github.com/hearsay-gossip/hearsay/internal/sim/scenario"
 )
 
 // timeAxis places times on a picture whose width is 1. A run has bursts of seconds, with

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/sim/scenario"
+	"github.com/hearsay-gossip/hearsay/internal/sim/scenario"
 )
 
 // apart is ten minutes of two nodes: wrong for 20 s, quiet for long, wrong for 5 s.

@@ -11,8 +11,8 @@ import (
 	"github.com/alecthomas/kong"
 	"gonum.org/v1/plot/plotter"
 
-	"github.com/hearsay-gossip/hearsay/epidemic"
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
+	"github.com/hearsay-gossip/hearsay/internal/sim/epidemic"
 )
 
 // coverage draws the share informed per round.

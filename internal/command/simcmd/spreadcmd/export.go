@@ -6,8 +6,8 @@ import (
 	"io"
 	"strconv"
 
-	"github.com/hearsay-gossip/hearsay/epidemic"
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
+	"github.com/hearsay-gossip/hearsay/internal/sim/epidemic"
 )
 
 // whole is a round in JSON, null if there is none.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/hearsay-gossip/hearsay/epidemic"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/argument"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/picture"
+	"github.com/hearsay-gossip/hearsay/internal/sim/epidemic"
 )
 
 // Model holds the flags that say what to simulate, except the protocol.

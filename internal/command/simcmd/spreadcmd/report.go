@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/epidemic"
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
+	"github.com/hearsay-gossip/hearsay/internal/sim/epidemic"
 )
 
 // title says what was simulated, in one line.

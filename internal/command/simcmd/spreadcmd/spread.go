@@ -7,9 +7,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/hearsay-gossip/hearsay/epidemic"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/meter"
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
+	"github.com/hearsay-gossip/hearsay/internal/sim/epidemic"
 )
 
 // Spread is the command and its subcommands. Without a subcommand it runs one simulation;

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/epidemic"
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
+	"github.com/hearsay-gossip/hearsay/internal/sim/epidemic"
 )
 
 // taleTrials is the number of runs behind the averages that stand beside a single small

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/clitest"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
-	"github.com/hearsay-gossip/hearsay/sim/mutants"
+	"github.com/hearsay-gossip/hearsay/internal/sim/mutants"
 )
 
 // The output of a swarm for a correct build, and for one that never refutes: the failure, the

@@ -11,7 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/argument"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/meter"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
-	"github.com/hearsay-gossip/hearsay/sim/swarm"
+	"github.com/hearsay-gossip/hearsay/internal/sim/swarm"
 )
 
 // Replay is the command that plays a schedule from a file.

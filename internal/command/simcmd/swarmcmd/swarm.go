@@ -21,7 +21,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/argument"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/meter"
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
-	"github.com/hearsay-gossip/hearsay/sim/swarm"
+	"github.com/hearsay-gossip/hearsay/internal/sim/swarm"
 )
 
 // Swarm is the command that runs many random schedules.

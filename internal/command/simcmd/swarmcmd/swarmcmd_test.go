@@ -15,8 +15,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/clitest"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/meter"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
-	"github.com/hearsay-gossip/hearsay/sim/check"
-	"github.com/hearsay-gossip/hearsay/sim/swarm"
+	"github.com/hearsay-gossip/hearsay/internal/sim/check"
+	"github.com/hearsay-gossip/hearsay/internal/sim/swarm"
 )
 
 // command runs a command line and returns what it printed.

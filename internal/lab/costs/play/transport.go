@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/transport/stream"
 	"github.com/hearsay-gossip/hearsay/transport"
-	"github.com/hearsay-gossip/hearsay/transport/stream"
 )
 
 // handshakePackets is the CPU time of a TLS handshake at each end, in packets, as in the simulator.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/hearsay-gossip/hearsay/core/facts"
-	"github.com/hearsay-gossip/hearsay/core/sorted"
+	"github.com/hearsay-gossip/hearsay/internal/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/core/sorted"
 )
 
 type snapshot = sorted.View[*facts.Entry]

@@ -1,0 +1,18 @@
+package core
+
+import "github.com/hearsay-gossip/hearsay/internal/core/parts/confirm"
+
+// CheckReach finds out whether this node may lack writes that other members have finished; see [confirm.Check]. A deletion
+// needs that, since a key that has no value here may then have one elsewhere. The machine keeps the input until it sets Done.
+type CheckReach confirm.Check
+
+func (*CheckReach) input() {}
+
+func (m *Machine) checkReach(now Time, check *confirm.Check) {
+	data := m.Freshness()
+	if data.Age(now) > 0 {
+		check.End(true)
+		return
+	}
+	m.confirm.Check(now, check)
+}
