@@ -8,8 +8,8 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 // OffRingKey marks a member that is on a ring only if it publishes a weight.

@@ -3,8 +3,8 @@ package wire_test
 import (
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/wire"
 )
 
 var remainsGoldens = []golden{
