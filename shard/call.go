@@ -1,0 +1,112 @@
+package shard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/typed"
+)
+
+// callTimeout is how long a call retries. Receipts must outlast it.
+const callTimeout = time.Minute
+
+var errConflict = errors.New("the key has changed")
+
+// lane numbers writes that follow one another. A shard therefore needs only one receipt for each lane to recognize any
+// retry, and a member has as many lanes as it has had concurrent writes.
+type lane struct{ id, seq uint64 }
+
+func (h *host) takeLane() *lane {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if len(h.lanes) == 0 {
+		return &lane{id: randomID()}
+	}
+	l := h.lanes[len(h.lanes)-1]
+	h.lanes = h.lanes[:len(h.lanes)-1]
+	return l
+}
+
+func (h *host) returnLane(l *lane) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.lanes = append(h.lanes, l)
+}
+
+// call has the owner of a key execute a request, and retries until an owner answers. With an error, it also reports whether
+// a write may have taken effect.
+func (h *host) call(ctx context.Context, q request) (_ response, uncertain bool, _ error) {
+	if len(q.key) > KeyMax || len(q.value) > ValueMax {
+		return response{}, false, fmt.Errorf("%w: %d and %d bytes, want at most %d and %d", ErrTooLarge, len(q.key), len(q.value), KeyMax, ValueMax)
+	}
+	if q.op != opGet {
+		l := h.takeLane()
+		defer h.returnLane(l)
+		l.seq++
+		q.lane, q.seq = l.id, l.seq
+	}
+	s, deadline := h.shardOf(q.key), time.Now().Add(callTimeout)
+	var pause backoff
+	for {
+		left := time.Until(deadline)
+		switch {
+		case h.ctx.Err() != nil:
+			return response{}, uncertain, ErrClosed
+		case ctx.Err() != nil:
+			return response{}, uncertain, ctx.Err()
+		case left <= 0:
+			return response{}, uncertain, fmt.Errorf("%w: no owner has answered for %v", ErrUnavailable, callTimeout)
+		}
+		h.mu.Lock()
+		q.to = h.layout.owner(s)
+		owner := h.peers[q.to]
+		h.mu.Unlock()
+
+		r := h.attempt(ctx, owner, q, left)
+		if r.status != statusMoved && r.status != statusInterrupted {
+			return r, uncertain, r.err()
+		}
+		uncertain = uncertain || (r.status == statusInterrupted && q.op != opGet)
+		pause.wait(ctx, h.ctx.Done())
+	}
+}
+
+// attempt sends a request once. owner is nil if the owner is this member, or if there is none.
+func (h *host) attempt(ctx context.Context, owner *peer, q request, timeout time.Duration) response {
+	if owner == nil {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return h.serve(ctx, q)
+	}
+	r, err := ask(ctx, h, owner, h.methods.call, q, timeout)
+	switch {
+	case err == nil:
+		return r
+	case errors.Is(err, hearsay.ErrSize):
+		return response{status: statusTooLarge}
+	case isAny(err, errRunOver, hearsay.ErrNoHandler, hearsay.ErrHandlerBusy, hearsay.ErrUnknownMember, hearsay.ErrLeft):
+		return response{status: statusMoved}
+	}
+	return response{status: statusInterrupted}
+}
+
+func (r response) err() error {
+	switch r.status {
+	case statusOK:
+		return nil
+	case statusConflict:
+		return errConflict
+	case statusIncomplete:
+		return fmt.Errorf("%w: no reachable member has a complete copy", ErrUnavailable)
+	case statusFull:
+		return ErrFull
+	case statusTooLarge:
+		return ErrTooLarge
+	case statusUnmergeable:
+		return fmt.Errorf("merge concurrent values: %w: %s", typed.ErrDecode, r.value)
+	}
+	return errMalformed
+}

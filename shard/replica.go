@@ -1,0 +1,188 @@
+package shard
+
+import (
+	"cmp"
+	"encoding/binary"
+	"maps"
+	"slices"
+)
+
+// dot names one change of a shard. A writer numbers its changes from 1, without gaps.
+type dot struct{ Writer, N uint64 }
+
+// vector has the last number that a copy has seen of each writer.
+type vector map[uint64]uint64
+
+func (v vector) has(d dot) bool { return v[d.Writer] >= d.N }
+
+func (v vector) includes(other vector) bool {
+	for writer, n := range other {
+		if v[writer] < n {
+			return false
+		}
+	}
+	return true
+}
+
+// version is one value of a key. Its times are Unix microseconds by the clock of the owner that wrote it.
+type version struct {
+	dot
+	written uint64
+	expires uint64 // 0 means never
+	value   string
+}
+
+func (v version) expired(now uint64) bool { return v.expires != 0 && v.expires <= now }
+
+// record is the encoded versions of a key, ordered by time. It has several only after concurrent writes, and is empty for a missing key.
+// As a string it takes one allocation, and snapshots and backlogs can share it.
+type record string
+
+func recordOf(versions ...version) record {
+	b := make([]byte, 0, 256)
+	for _, v := range versions {
+		b = appendString(appendNumbers(appendID(b, v.Writer), v.N, v.written, v.expires), v.value)
+	}
+	return record(b)
+}
+
+// versions appends the versions to a buffer.
+func (r record) versions(buffer []version) []version {
+	for in := (reader{rest: string(r)}); in.more(); {
+		buffer = append(buffer, version{dot{in.id(), in.number()}, in.number(), in.number(), in.string()})
+	}
+	return buffer
+}
+
+// tag identifies the versions, for a compare-and-swap.
+func (r record) tag() string {
+	b := make([]byte, 0, 32)
+	for _, v := range r.versions(make([]version, 0, 2)) {
+		b = binary.AppendUvarint(appendID(b, v.Writer), v.N)
+	}
+	return string(b)
+}
+
+func (r record) valueBytes() (n int) {
+	for _, v := range r.versions(make([]version, 0, 2)) {
+		n += len(v.value)
+	}
+	return n
+}
+
+// unexpired returns the record without the versions that have expired.
+func (r record) unexpired(now uint64) record {
+	all := r.versions(make([]version, 0, 2))
+	kept := slices.DeleteFunc(all, func(v version) bool { return v.expired(now) })
+	if len(kept) == len(all) {
+		return r
+	}
+	return recordOf(kept...)
+}
+
+// receipt records the last write of a lane that a shard has applied; see [lane].
+type receipt struct{ seq, written uint64 }
+
+// change replaces the record of one key.
+type change struct {
+	dot
+	key    string
+	record record
+	lane   uint64 // 0 for an expiry, which needs no receipt
+	receipt
+}
+
+// keyOverhead is about what a key takes in a Go map, beside its bytes and those of its record.
+const keyOverhead = 64
+
+func sizeOf(key string, r record) int64 {
+	if r == "" {
+		return 0
+	}
+	return int64(len(key) + len(r) + keyOverhead)
+}
+
+// replica is a copy of one shard. Every dot in its records is in seen.
+type replica struct {
+	seen     vector
+	records  map[string]record
+	receipts map[uint64]receipt // by lane
+	bytes    int64              // the sum of sizeOf
+	expiry   uint64             // no version expires earlier; 0 if none expires
+}
+
+func newReplica() *replica {
+	return &replica{seen: vector{}, records: map[string]record{}, receipts: map[uint64]receipt{}}
+}
+
+func (r *replica) clone() *replica {
+	return &replica{maps.Clone(r.seen), maps.Clone(r.records), maps.Clone(r.receipts), r.bytes, r.expiry}
+}
+
+// apply makes the next change of a writer.
+func (r *replica) apply(c change) {
+	r.seen[c.Writer] = c.N
+	r.set(c.key, c.record)
+	if c.lane != 0 {
+		r.receipts[c.lane] = c.receipt
+	}
+}
+
+func (r *replica) set(key string, to record) {
+	r.bytes += sizeOf(key, to) - sizeOf(key, r.records[key])
+	if to == "" {
+		delete(r.records, key)
+		return
+	}
+	r.records[key] = to
+	r.noteExpiry(to)
+}
+
+func (r *replica) noteExpiry(of record) {
+	for _, v := range of.versions(make([]version, 0, 2)) {
+		if v.expires != 0 && (r.expiry == 0 || v.expires < r.expiry) {
+			r.expiry = v.expires
+		}
+	}
+}
+
+// join adds what another copy knows. It may take over the other's memory.
+func (r *replica) join(other *replica) {
+	if other.seen.includes(r.seen) {
+		*r = *other
+		return
+	}
+	for key, ours := range r.records {
+		if _, both := other.records[key]; !both {
+			r.set(key, joinRecords(ours, "", r.seen, other.seen))
+		}
+	}
+	for key, theirs := range other.records {
+		if ours := r.records[key]; ours != theirs {
+			r.set(key, joinRecords(ours, theirs, r.seen, other.seen))
+		}
+	}
+	for writer, n := range other.seen {
+		r.seen[writer] = max(r.seen[writer], n)
+	}
+	for lane, theirs := range other.receipts {
+		if theirs.seq > r.receipts[lane].seq {
+			r.receipts[lane] = theirs
+		}
+	}
+}
+
+// joinRecords keeps the versions that both sides have, and those that one side has never seen.
+func joinRecords(a, b record, seenByA, seenByB vector) record {
+	ofB := b.versions(nil)
+	kept := slices.DeleteFunc(a.versions(nil), func(v version) bool { return seenByB.has(v.dot) && !slices.Contains(ofB, v) })
+	for _, v := range ofB {
+		if !seenByA.has(v.dot) {
+			kept = append(kept, v)
+		}
+	}
+	slices.SortFunc(kept, func(v, w version) int {
+		return cmp.Or(cmp.Compare(v.written, w.written), cmp.Compare(v.Writer, w.Writer))
+	})
+	return recordOf(kept...)
+}
