@@ -255,7 +255,6 @@ func TestKeyFilesSurviveACopy(t *testing.T) {
 		"a byte-order mark":         func(s string) string { return "\ufeff" + s },
 		"UTF-16 of PowerShell":      func(s string) string { return wide("\ufeff"+strings.ReplaceAll(s, "\n", "\r\n"), binary.LittleEndian) },
 		"UTF-16, big endian":        func(s string) string { return wide("\ufeff"+s, binary.BigEndian) },
-		"UTF-16 without a mark":     func(s string) string { return wide(s, binary.LittleEndian) },
 		"no last line break":        strings.TrimSpace,
 		"spaces around lines":       func(s string) string { return "\n  " + strings.ReplaceAll(s, "\n", " \n\t") },
 		"upper case":                strings.ToUpper,
@@ -278,6 +277,7 @@ func TestRingFileErrorsNameTheLine(t *testing.T) {
 	line := func(n int) string { return strings.SplitAfter(good, "\n")[n-1] }
 	tests := []struct{ why, text, want string }{
 		{"empty", "", `line 1: want "hearsay ring 1"`},
+		{"in UTF-16 without a mark", "h\x00e\x00", "with a byte-order mark"},
 		{"of another kind", "\xff\xff\xff", "neither UTF-8 nor UTF-16"},
 		{"another file", "-----BEGIN CERTIFICATE-----\n", "line 1"},
 		{"a newer format", strings.Replace(good, "ring 1", "ring 2", 1), `line 1: want "hearsay ring 1"`},

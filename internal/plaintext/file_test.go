@@ -1,8 +1,10 @@
 package plaintext
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -13,7 +15,6 @@ func TestFilesAreReadInAnyFormThatEditorsSave(t *testing.T) {
 		"\xef\xbb\xbfat 1s\r\n":     "at 1s\n",
 		"\xff\xfea\x00\r\x00\n\x00": "a\n",
 		"\xfe\xff\x00a\x00\n":       "a\n",
-		"# caf\xe9\r\n":             "# caf\xe9\r\n", // Latin-1
 		"":                          "",
 	} {
 		if err := os.WriteFile(file, []byte(saved), 0o600); err != nil {
@@ -22,6 +23,12 @@ func TestFilesAreReadInAnyFormThatEditorsSave(t *testing.T) {
 		if got, err := ReadFile(file); err != nil || got != want {
 			t.Errorf("%q is read as %q, %v; want %q", saved, got, err, want)
 		}
+	}
+	if err := os.WriteFile(file, []byte("# caf\xe9\r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := ReadFile(file); !errors.Is(err, ErrEncoding) || !strings.Contains(err.Error(), file) {
+		t.Errorf("a file in Latin-1: %v", err)
 	}
 	if _, err := ReadFile(file + "2"); !os.IsNotExist(err) {
 		t.Errorf("a file that is not there: %v", err)

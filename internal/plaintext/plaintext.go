@@ -1,68 +1,12 @@
-// Package plaintext reads text files in the forms in which editors and shells save
-// them: with a byte-order mark, in UTF-16, with the line ends of any system.
+// Package plaintext reads text as people save and type it: files with a byte-order mark or with the line
+// ends of any system, and lists with any separator.
 package plaintext
 
 import (
 	"bytes"
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
 )
-
-// ErrEncoding is returned for bytes that are neither UTF-8 nor UTF-16.
-var ErrEncoding = errors.New("text is neither UTF-8 nor UTF-16")
-
-const (
-	markUTF8 = "\xef\xbb\xbf"
-	markLE   = "\xff\xfe"
-	markBE   = "\xfe\xff"
-)
-
-// Decode returns a text as UTF-8 without a byte-order mark, with lines that end in "\n".
-// UTF-16 without a mark is recognised by the zero in each ASCII character, of which these
-// files consist.
-func Decode(b []byte) (string, error) {
-	text := string(b)
-	switch {
-	case strings.HasPrefix(text, markUTF8):
-		text = text[len(markUTF8):]
-	case strings.HasPrefix(text, markLE):
-		return decode16(b[2:], binary.LittleEndian)
-	case strings.HasPrefix(text, markBE):
-		return decode16(b[2:], binary.BigEndian)
-	case len(b) >= 2 && b[0] != 0 && b[1] == 0:
-		return decode16(b, binary.LittleEndian)
-	case len(b) >= 2 && b[0] == 0 && b[1] != 0:
-		return decode16(b, binary.BigEndian)
-	}
-	if !utf8.ValidString(text) {
-		return "", ErrEncoding
-	}
-	return unixLines(text), nil
-}
-
-func decode16(b []byte, order binary.ByteOrder) (string, error) {
-	if len(b)%2 != 0 {
-		return "", ErrEncoding
-	}
-	units := make([]uint16, len(b)/2)
-	for i := range units {
-		units[i] = order.Uint16(b[2*i:])
-	}
-	text := string(utf16.Decode(units))
-	if strings.ContainsRune(text, utf8.RuneError) {
-		return "", ErrEncoding
-	}
-	return unixLines(text), nil
-}
-
-// unixLines ends the lines of Windows and of old Macs with "\n".
-func unixLines(text string) string {
-	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
-}
 
 // List splits elements that people separate by commas, spaces or line breaks. No
 // element is empty.

@@ -14,15 +14,15 @@ func TestDecode(t *testing.T) {
 		{"\xef\xbb\xbfname = \"ö\"", "name = \"ö\""},
 		{"\xff\xfea\x00\r\x00\n\x00\xf6\x00", "a\nö"},
 		{"\xfe\xff\x00a\x00\n", "a\n"},
-		{"a\x00b\x00", "ab"},
-		{"\x00a\x00b", "ab"},
+		{"\ufeffa\ufffd", "a\ufffd"},
+		{"a", "a"},
 		{"\xff\xfe\x3d\xd8\x00\xde", "😀"},
 	} {
 		if got, err := Decode([]byte(tt.in)); got != tt.want || err != nil {
 			t.Errorf("Decode(%q) = %q, %v, want %q", tt.in, got, err, tt.want)
 		}
 	}
-	for _, in := range []string{"\xe4", "a\x00b", "\xff\xfea", "\xff\xfe\x00\xd8"} {
+	for _, in := range []string{"\xe4", "\ufeff\xe4", "a\x00b\x00", "\x00a\x00b", "\xff\xfe\x00\x00a\x00\x00\x00", "\xff\xfea", "\xff\xfe\x00\xd8"} {
 		if got, err := Decode([]byte(in)); !errors.Is(err, ErrEncoding) {
 			t.Errorf("Decode(%q) = %q, %v, want ErrEncoding", in, got, err)
 		}

@@ -270,7 +270,6 @@ func TestWhatIsDoubtfulHasAWarningWithItsLine(t *testing.T) {
 		`"port": 70000`:                               "port 70000 is not between 0 and 65535; until this is changed, this definition has no effect",
 		`"tags": ["x"], "tags": ["y"]`:                "tags has no effect: tags in line 2 replaces it",
 		`"port": 1, "Port": 2`:                        "port has no effect: Port in line 2 replaces it",
-		"\"tags\": [\"caf\xe9\"]":                     "not UTF-8",
 		`"check": {"ttl": "1m", "status": "unknown"}`: "is read as critical",
 		`"check": {"ttl": "1m", "service_id": "b"}`:   "service_id has no effect",
 		`"check": {"tcp": "a:1", "interval": "1m", "timeout": "-1s"}`:    "below 0 is read as 0",
@@ -310,6 +309,18 @@ func TestLimitsAreTrue(t *testing.T) {
 	} {
 		if _, err := Read("a", []byte(text)); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%.30s: %.200v, want %s", text, err, want)
+		}
+	}
+}
+
+func TestAFileInAnotherEncodingIsRefusedWithThePlace(t *testing.T) {
+	for text, want := range map[string]string{
+		"{\"service\":\n{\"name\": \"caf\xe9\"}}": "line 2, column 14",
+		"{\x00}\x00": "line 1, column 2",
+	} {
+		_, err := Read("a.json", []byte(text))
+		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "neither UTF-8") {
+			t.Errorf("%q: %v; want %s and the encoding", text, err, want)
 		}
 	}
 }

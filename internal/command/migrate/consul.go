@@ -119,7 +119,7 @@ func certificatesIn(dir string) (*x509.CertPool, error) {
 	pool, found := x509.NewCertPool(), false
 	for _, e := range entries {
 		// Such a directory often holds private keys as well, which may be unreadable.
-		if text, err := plaintext.ReadFile(filepath.Join(dir, e.Name())); err == nil && pool.AppendCertsFromPEM([]byte(text)) {
+		if data, err := os.ReadFile(filepath.Join(dir, e.Name())); err == nil && pool.AppendCertsFromPEM(plaintext.PEM(data)) {
 			found = true
 		}
 	}
