@@ -9,10 +9,9 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/asn1"
-	"encoding/base64"
+	"encoding/pem"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -25,12 +24,11 @@ type block struct {
 	der  []byte
 }
 
-// Kinds of blocks. PEM has none for the last, which is a binary format.
+// Kinds of blocks.
 const (
 	kindCertificate = "CERTIFICATE"
 	kindKey         = "PRIVATE KEY"
 	kindEncrypted   = "ENCRYPTED PRIVATE KEY"
-	kindPKCS12      = "PKCS12"
 )
 
 // mistaken says what a file holds that was taken for a certificate or a key.
@@ -38,8 +36,7 @@ var mistaken = map[string]string{
 	kindCertificate:           "a certificate",
 	kindKey:                   "a private key",
 	kindEncrypted:             "a private key that is encrypted with a passphrase; decrypt it with `openssl pkey -in FILE -out NEW`",
-	kindPKCS12:                "a PKCS #12 archive; convert it with `openssl pkcs12 -in FILE -nodes -out NEW`",
-	"PKCS7":                   "a PKCS #7 bundle; convert it with `openssl pkcs7 -in FILE -print_certs -out NEW`, and `-inform der` if it is binary",
+	"PKCS7":                   "a PKCS #7 bundle; convert it with `openssl pkcs7 -in FILE -print_certs -out NEW`",
 	"CERTIFICATE REQUEST":     "a certificate request, which a CA has yet to sign",
 	"NEW CERTIFICATE REQUEST": "a certificate request, which a CA has yet to sign",
 	"OPENSSH PRIVATE KEY":     "a key for SSH",
@@ -53,91 +50,38 @@ var synonyms = map[string]string{
 	"RSA PRIVATE KEY": kindKey, "EC PRIVATE KEY": kindKey, "TRUSTED CERTIFICATE": kindCertificate, "X509 CERTIFICATE": kindCertificate,
 }
 
-// boundary matches the first and the last line of a PEM block. Package encoding/pem is not used: it
-// skips a damaged block silently, and finds none whose lines were indented or joined.
-var boundary = regexp.MustCompile(`-----(BEGIN|END) ([A-Z0-9 ]{1,40})-----`)
+// errNotPEM names the formats that people most often have instead.
+var errNotPEM = errors.New("the file is not PEM, since it has no line -----BEGIN …-----; convert DER with `openssl x509 -inform der` or " +
+	"`openssl pkey -inform der`, PKCS #12 with `openssl pkcs12 -nodes`, and base64 with `base64 -d`, and save text as UTF-8")
 
-// escapes removes the line ends of a text that was copied out of a JSON string.
-var escapes = strings.NewReplacer(`\n`, "", `\r`, "", `\/`, "/")
-
-// blocksOf returns the objects in a file: PEM, DER, or either of them in base64, which is how
-// Kubernetes shows a secret.
-func blocksOf(data []byte) ([]block, error) {
-	if b, is := binaryBlock(data); is {
-		return []block{b}, nil
-	}
-	text, err := plaintext.Decode(data)
-	if err != nil {
-		text = string(data) // the notes around the blocks may be in any encoding
-	}
-	text = strings.ReplaceAll(text, "\u00a0", " ") // as copied from a web page
-	if boundary.MatchString(text) {
-		return pemBlocks(text)
-	}
-	if plaintext.Trim(text) == "" {
-		return nil, errors.New("the file is empty")
-	}
-	if inner, err := fromBase64(text); err == nil && len(inner) > 0 {
-		return blocksOf(inner)
-	}
-	return nil, errors.New("the file is neither PEM (with a line -----BEGIN …-----) nor DER")
-}
-
-func fromBase64(text string) ([]byte, error) {
-	compact, _ := plaintext.Compact(escapes.Replace(text))
-	return base64.RawStdEncoding.AppendDecode(nil, bytes.TrimRight(compact, "="))
-}
-
-// pemBlocks returns the blocks of a text, and ignores what stands between them.
-func pemBlocks(text string) (all []block, err error) {
-	for pair := range slices.Chunk(boundary.FindAllStringSubmatchIndex(text, -1), 2) {
-		begin, end := pair[0], pair[len(pair)-1]
-		kind := text[begin[4]:begin[5]]
-		fail := func(what string) error {
-			return fmt.Errorf("line %d: %s %s", 1+strings.Count(text[:begin[0]], "\n"), kind, what)
-		}
-		if len(pair) == 1 || text[begin[2]:begin[3]] != "BEGIN" || text[end[2]:end[5]] != "END "+kind {
-			return nil, fail("is incomplete: its BEGIN or END line is missing")
-		}
-		b, body := block{kind: cmp.Or(synonyms[kind], kind)}, text[begin[1]:end[0]]
-		if strings.Contains(body, "4,ENCRYPTED") { // the header of RFC 1421
+// blocksOf returns the objects in a PEM file, and ignores the text between them.
+func blocksOf(data []byte) (all []block, err error) {
+	text := plaintext.PEM(data)
+	for p, rest := pem.Decode(text); p != nil; p, rest = pem.Decode(rest) {
+		b := block{kind: cmp.Or(synonyms[p.Type], p.Type)}
+		if strings.Contains(p.Headers["Proc-Type"], "ENCRYPTED") { // the header of RFC 1421
 			b.kind = kindEncrypted
 		}
 		if b.kind == kindCertificate || b.kind == kindKey {
 			var value asn1.RawValue // OpenSSL may write its trust settings behind this
-			der, err := fromBase64(body)
-			if err == nil {
-				_, err = asn1.Unmarshal(der, &value)
-			}
-			if err != nil {
-				return nil, fail("is damaged: characters are missing or wrong")
+			if _, err := asn1.Unmarshal(p.Bytes, &value); err != nil {
+				return nil, fmt.Errorf("block %d: %s is damaged: characters are missing or wrong", len(all)+1, p.Type)
 			}
 			b.der = value.FullBytes
 		}
 		all = append(all, b)
 	}
+	// Package pem silently skips a block that it cannot read.
+	switch want := max(bytes.Count(text, []byte("-----BEGIN")), bytes.Count(text, []byte("-----END"))); {
+	case len(all) < want:
+		return nil, fmt.Errorf("%d of %d PEM blocks cannot be read: a block is incomplete or damaged, or its lines are indented, "+
+			"are joined, or end in neither LF nor CRLF", want-len(all), want)
+	case len(bytes.TrimSpace(text)) == 0:
+		return nil, errors.New("the file is empty")
+	case len(all) == 0:
+		return nil, errNotPEM
+	}
 	return all, nil
-}
-
-// binaryBlock reports whether a file is DER, and tells its kind from the first fields.
-func binaryBlock(data []byte) (block, bool) {
-	var fields []asn1.RawValue
-	rest, err := asn1.Unmarshal(data, &fields)
-	if err != nil || len(bytes.TrimSpace(rest)) > 0 || len(fields) < 2 {
-		return block{}, false
-	}
-	kind := kindCertificate
-	switch first := fields[0]; {
-	case first.Tag == asn1.TagOID:
-		kind = "PKCS7"
-	case first.Tag == asn1.TagInteger && bytes.Equal(first.Bytes, []byte{3}):
-		kind = kindPKCS12
-	case first.Tag == asn1.TagInteger:
-		kind = kindKey
-	case fields[1].Tag == asn1.TagOctetString:
-		kind = kindEncrypted
-	}
-	return block{kind, data[:len(data)-len(rest)]}, true
 }
 
 // pick returns the objects of one kind in a file. If there is none, the error says what the file

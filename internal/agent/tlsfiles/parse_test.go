@@ -55,17 +55,10 @@ func asPEM(kind string, der []byte) string {
 var forms = map[string]func(string) string{
 	"unchanged":       func(s string) string { return s },
 	"CRLF":            func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") },
-	"CR":              func(s string) string { return strings.ReplaceAll(s, "\n", "\r") },
 	"byte-order mark": func(s string) string { return "\ufeff" + s },
 	"marks between":   func(s string) string { return strings.ReplaceAll(s, "-----BEGIN", "\ufeff-----BEGIN") },
-	"indented":        func(s string) string { return "tls.crt: |\n    " + strings.ReplaceAll(s, "\n", "\n    ") },
 	"blank lines":     func(s string) string { return strings.ReplaceAll(s, "\n", " \t\n\n") },
-	"joined":          func(s string) string { return strings.ReplaceAll(s, "\n", " ") },
-	"no line ends":    func(s string) string { return strings.ReplaceAll(s, "\n", "") },
-	"from a web page": func(s string) string { return strings.ReplaceAll(s, " ", "\u00a0") },
-	"JSON string":     func(s string) string { return `"` + strings.NewReplacer("\n", `\n`, "/", `\/`).Replace(s) + `"` },
 	"Latin-1 notes":   func(s string) string { return "Bag Attributes\n    friendlyName: caf\xe9\n" + s + "the end\x1a" },
-	"base64":          func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) + "\n" },
 	"UTF-16": func(s string) string {
 		out := []byte{0xff, 0xfe}
 		for _, unit := range utf16.Encode([]rune(s)) {
@@ -73,6 +66,33 @@ var forms = map[string]func(string) string{
 		}
 		return string(out)
 	},
+}
+
+// garbled are the changes after which a file is no longer PEM.
+var garbled = map[string]func(string) string{
+	"CR":                    func(s string) string { return strings.ReplaceAll(s, "\n", "\r") },
+	"indented":              func(s string) string { return "tls.crt: |\n    " + strings.ReplaceAll(s, "\n", "\n    ") },
+	"joined":                func(s string) string { return strings.ReplaceAll(s, "\n", " ") },
+	"no line ends":          func(s string) string { return strings.ReplaceAll(s, "\n", "") },
+	"from a web page":       func(s string) string { return strings.ReplaceAll(s, " ", "\u00a0") },
+	"JSON string":           func(s string) string { return `"` + strings.NewReplacer("\n", `\n`, "/", `\/`).Replace(s) + `"` },
+	"base64":                func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) + "\n" },
+	"UTF-16 without a mark": func(s string) string { return forms["UTF-16"](s)[2:] },
+}
+
+func TestAGarbledFileIsRefusedAndNotReadInPart(t *testing.T) {
+	first, second := textOf(t, certs.CA(t, "first").CertFile), textOf(t, certs.CA(t, "second").CertFile)
+	for name, form := range garbled {
+		texts := []string{form(second)}
+		if strings.Contains(form(second), "BEGIN") { // or else it is a note behind the first block
+			texts = append(texts, first+form(second))
+		}
+		for _, text := range texts {
+			if _, err := Open(files("", "", saved(t, text))); err == nil || !strings.Contains(err.Error(), "PEM") {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+	}
 }
 
 func TestFilesAreReadAsPeopleSaveThem(t *testing.T) {
@@ -98,13 +118,8 @@ func TestFilesAreReadAsPeopleSaveThem(t *testing.T) {
 	}
 	sec1, err := x509.MarshalECPrivateKey(leaf.Key)
 	must(t, err)
-	pkcs8, err := x509.MarshalPKCS8PrivateKey(leaf.Key)
-	must(t, err)
 	check("CA first", files(saved(t, textOf(t, middle.CertFile, leaf.CertFile, middle.CertFile)), leaf.KeyFile, root.CertFile), leaf, middle)
 	check("one file", files(saved(t, key+chain), "", root.CertFile), leaf, middle)
-	check("DER", files(saved(t, string(leaf.Cert.Raw)), saved(t, string(pkcs8)), saved(t, string(root.Cert.Raw))), leaf)
-	check("DER, SEC 1", files(leaf.CertFile, saved(t, string(sec1)), root.CertFile), leaf)
-	check("no BEGIN line", files(saved(t, base64.StdEncoding.EncodeToString(leaf.Cert.Raw)), leaf.KeyFile, root.CertFile), leaf)
 	check("openssl ecparam", files(leaf.CertFile, saved(t, asPEM("EC PARAMETERS", []byte{6, 0})+asPEM("EC PRIVATE KEY", sec1)), root.CertFile), leaf)
 	check("trust settings", files(leaf.CertFile, leaf.KeyFile, saved(t, asPEM("TRUSTED CERTIFICATE", append(slices.Clone(root.Cert.Raw), 0x30, 0)))), leaf)
 }
@@ -132,15 +147,16 @@ func TestWrongFilesAreRefusedWithTheCause(t *testing.T) {
 		{files(leaf.CertFile, "", ""), "tls-cert without tls-key", "want a private key, but the file holds a certificate"},
 		{files(leaf.KeyFile, leaf.CertFile, ""), "tls-cert", "want a certificate, but the file holds a private key"},
 		{files(leaf.CertFile, other.KeyFile, ""), "tls-key", `does not match the certificate of "CN=leaf"`},
-		{files(leaf.CertFile, saved(t, string(ed)), ""), "tls-key", "does not match"},
+		{files(leaf.CertFile, saved(t, asPEM("PRIVATE KEY", ed)), ""), "tls-key", "does not match"},
 		{files(leaf.CertFile+"x", leaf.KeyFile, ""), "tls-cert", "cert.pemx"},
 		{files("", "", t.TempDir()), "tls-client-ca", ""},
 		{files("", "", saved(t, " \n")), "tls-client-ca", "empty"},
-		{files("", "", saved(t, "<html>404</html>")), "tls-client-ca", "neither PEM"},
+		{files("", "", saved(t, "<html>404</html>")), "tls-client-ca", "not PEM"},
+		{files("", "", saved(t, string(ca.Cert.Raw))), "tls-client-ca", "openssl x509 -inform der"},
 		{files("", "", saved(t, strings.Repeat("x", fileMax+1))), "tls-client-ca", "more than 1048576 bytes"},
-		{files("", "", saved(t, cert+cert[:100])), "tls-client-ca", "CERTIFICATE is incomplete"},
-		{files("", "", saved(t, cert[:100]+cert)), "tls-client-ca", "line 1: CERTIFICATE is incomplete"},
-		{files("", "", saved(t, cert[40:]+cert)), "tls-client-ca", "CERTIFICATE is incomplete"},
+		{files("", "", saved(t, cert+cert[:100])), "tls-client-ca", "1 of 2 PEM blocks cannot be read"},
+		{files("", "", saved(t, cert[:100]+cert)), "tls-client-ca", "2 of 2 PEM blocks cannot be read"},
+		{files("", "", saved(t, cert[40:]+cert)), "tls-client-ca", "1 of 2 PEM blocks cannot be read"},
 		{files("", "", saved(t, cert+strings.Join(slices.Delete(lines, 3, 4), ""))), "tls-client-ca", "CERTIFICATE is damaged"},
 		{files("", "", saved(t, asPEM("CERTIFICATE", []byte{0x30, 0}))), "tls-client-ca", "certificate 1 of 1"},
 		{files("", "", saved(t, asPEM("CERTIFICATE REQUEST", nil))), "tls-client-ca", "certificate request"},
