@@ -3,8 +3,6 @@ package atomicfile
 
 import (
 	"errors"
-	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,47 +22,21 @@ const (
 
 // Write lets fill write a draft beside the file, which only its owner can read. Unless fill fails, the
 // draft then becomes the file. First it removes the drafts that killed processes left in that directory over a day ago.
-//
-// Where the system allows it, the draft has no name until it is complete, so a killed process leaves nothing.
 func Write(path string, fill func(draft *os.File) error) error {
-	draft, link := createUnnamed(draftName(path))
-	if draft == nil {
-		return writeNamed(path, fill)
-	}
-	removeAbandoned(filepath.Dir(path))
-	err := errors.Join(fill(draft), draft.Sync())
-	if err == nil {
-		err = link()
-	}
-	if err != nil {
-		return errors.Join(err, draft.Close())
-	}
-	return finish(path, draft, nil)
-}
-
-func draftName(path string) string {
-	return filepath.Join(filepath.Dir(path), fmt.Sprintf(".%s-%d%s", filepath.Base(path), rand.Uint32(), draftSuffix))
-}
-
-func writeNamed(path string, fill func(draft *os.File) error) error {
-	removeAbandoned(filepath.Dir(path))
-	draft, err := os.OpenFile(draftName(path), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	dir := filepath.Dir(path)
+	removeAbandoned(dir)
+	draft, err := os.CreateTemp(dir, "."+filepath.Base(path)+"-*"+draftSuffix)
 	if err != nil {
 		return err
 	}
-	return finish(path, draft, fill(draft))
-}
-
-// finish closes a draft that has a name. It makes it the file, or removes it after an error.
-func finish(path string, draft *os.File, err error) error {
-	err = errors.Join(err, draft.Sync(), draft.Close())
+	err = errors.Join(fill(draft), draft.Sync(), draft.Close())
 	if err == nil {
 		err = errno.Rename(draft.Name(), path)
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(draft.Name()))
 	}
-	return errno.SyncDir(filepath.Dir(path))
+	return errno.SyncDir(dir)
 }
 
 // removeAbandoned ignores errors: a draft that stays only takes room.
@@ -80,9 +52,9 @@ func removeAbandoned(dir string) {
 	}
 }
 
-// WriteText is [Write] for contents that are at hand. Its draft is short-lived, and always has a name.
+// WriteText is [Write] for contents that are at hand.
 func WriteText(path string, text []byte) error {
-	return writeNamed(path, func(draft *os.File) error {
+	return Write(path, func(draft *os.File) error {
 		_, err := draft.Write(text)
 		return err
 	})

@@ -1,8 +1,10 @@
 package atomicfile
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -47,5 +49,32 @@ func TestAWriteLeavesTheDraftOfAnotherHost(t *testing.T) {
 	}
 	if _, err := os.Stat(other); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestAFailedWriteLeavesTheOldFileAndNoDraft(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "backup")
+	if err := WriteText(path, []byte("old")); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		outcome error
+		want    string
+	}{{os.ErrDeadlineExceeded, "old"}, {nil, "new"}} {
+		err := Write(path, func(draft *os.File) error {
+			_, err := draft.WriteString("new")
+			return errors.Join(err, c.outcome)
+		})
+		if !errors.Is(err, c.outcome) {
+			t.Fatalf("%v, want %v", err, c.outcome)
+		}
+		entries, errList := os.ReadDir(dir)
+		text, errRead := os.ReadFile(path)
+		info, errStat := os.Stat(path)
+		err = errors.Join(errList, errRead, errStat)
+		if err != nil || len(entries) != 1 || string(text) != c.want || runtime.GOOS != "windows" && info.Mode() != 0o600 {
+			t.Fatalf("%v with %q, %v; want only a private backup with %q", entries, text, err, c.want)
+		}
 	}
 }
