@@ -6,9 +6,12 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"text/tabwriter"
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
 )
 
 // escape makes text from other machines safe to print. Characters that could move the cursor,
@@ -54,17 +57,30 @@ func (t *terminal) warnf(format string, args ...any) {
 
 // table prints rows in aligned columns, two spaces apart; cells are escaped.
 func table(w io.Writer, rows [][]string) error {
-	widths := columnWidths(rows)
 	var b strings.Builder
-	for _, row := range rows {
-		var line strings.Builder
-		for j, cell := range row {
-			fmt.Fprintf(&line, "%-*s  ", widths[j], escape(cell)) // pads by runes
-		}
-		b.WriteString(strings.TrimRight(line.String(), " ") + "\n")
+	for line := range strings.Lines(aligned(rows)) {
+		b.WriteString(strings.TrimRight(line, " \n") + "\n")
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// aligned returns rows as lines of equal length, in which each cell is followed by at least two spaces.
+func aligned(rows [][]string) string {
+	columns := 0
+	for _, row := range rows {
+		columns = max(columns, len(row))
+	}
+	var b strings.Builder
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	for _, row := range rows {
+		for _, cell := range row {
+			fmt.Fprint(w, escape(cell), "\t")
+		}
+		fmt.Fprintln(w, strings.Repeat("\t", columns-len(row))) // a short row would end the other columns
+	}
+	_ = w.Flush() // a Builder never fails
+	return b.String()
 }
 
 // show prints a value as JSON if that is asked for, and otherwise its rows as a table.
@@ -75,36 +91,14 @@ func (t *terminal) show(asJSON bool, value any, rows [][]string) error {
 	return table(t.stdout, rows)
 }
 
-// columnWidths returns the length of the longest escaped cell in each column.
-func columnWidths(rows [][]string) (widths []int) {
-	for _, row := range rows {
-		for j, cell := range row {
-			if j == len(widths) {
-				widths = append(widths, 0)
-			}
-			widths[j] = max(widths[j], utf8.RuneCountInString(escape(cell)))
-		}
-	}
-	return widths
-}
-
 // width returns how many columns of a terminal a table takes.
 func width(rows [][]string) int {
-	widths := columnWidths(rows)
-	sum := 2 * (len(widths) - 1)
-	for _, w := range widths {
-		sum += w
-	}
-	return sum
+	first, _, _ := strings.Cut(aligned(rows), "\n")
+	return utf8.RuneCountInString(first) - 2
 }
 
 // counted returns a number of things, in the plural unless it is one.
-func counted(n int, thing string) string {
-	if n != 1 {
-		thing += "s"
-	}
-	return strconv.Itoa(n) + " " + thing
-}
+func counted(n int, thing string) string { return strconv.Itoa(n) + " " + tabular.Noun(n, thing) }
 
 // printJSON prints a value as indented JSON, without escaping HTML characters.
 func printJSON(w io.Writer, value any) error {

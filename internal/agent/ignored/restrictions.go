@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/agent/typo"
+	"github.com/hearsay-gossip/hearsay/internal/typo"
 )
 
 // These patterns match whole normalized names. A name such as ExcludedDatacenters or DNSTTL means something else.

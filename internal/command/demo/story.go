@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/internal/trace"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -348,7 +349,7 @@ func (s *story) epilogue() {
 		value string
 	}{
 		{"cluster formed", span(r.FormedS)},
-		{"key at all nodes", fmt.Sprintf("%s, %d %s", span(r.FactAllS), r.FactHops, plural(r.FactHops, "hop"))},
+		{"key at all nodes", fmt.Sprintf("%s, %d %s", span(r.FactAllS), r.FactHops, tabular.Noun(r.FactHops, "hop"))},
 		{"crash of " + r.Killed + " suspected", span(r.SuspectedS) + " by " + r.SuspectedBy},
 		{"  declared dead", span(r.DetectedFirstS) + " by " + r.DetectedBy},
 		{"  known to all", span(r.DetectedAllS)},

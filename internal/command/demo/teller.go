@@ -128,15 +128,8 @@ func (t *teller) hops(hops []Hop) {
 		}
 		t.Printf("   %s %s%s %3d %-5s %s\n", label, t.paint(styleBar, bar),
 			strings.Repeat(" ", barWidth-max(h.Nodes*barWidth/most, 1)),
-			h.Nodes, plural(h.Nodes, "node"), t.paint(styleTime, when))
+			h.Nodes, tabular.Noun(h.Nodes, "node"), t.paint(styleTime, when))
 	}
-}
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return noun
-	}
-	return noun + "s"
 }
 
 // span writes a number of seconds with three digits or so.

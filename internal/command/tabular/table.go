@@ -111,11 +111,14 @@ func Grouped(n int) string {
 }
 
 // Plural returns a number of things, such as "1 node" or "1,000 nodes".
-func Plural(n int, noun string) string {
+func Plural(n int, noun string) string { return Grouped(n) + " " + Noun(n, noun) }
+
+// Noun returns a noun in the plural, unless n is 1.
+func Noun(n int, noun string) string {
 	if n == 1 {
-		return "1 " + noun
+		return noun
 	}
-	return Grouped(n) + " " + noun + "s"
+	return noun + "s"
 }
 
 // YesNo returns "yes" or "no".
