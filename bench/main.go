@@ -1,6 +1,3 @@
-// Command bench measures hearsay beside other systems. Without arguments, it lists the workloads.
-//
-//	go run . cluster -nodes 8,32 -runs 3
 package main
 
 import (

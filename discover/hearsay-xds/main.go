@@ -4,6 +4,11 @@
 //
 //	hearsay-xds --listen 127.0.0.1:18000 --http 127.0.0.1:8500
 //
+// A passing instance is HEALTHY, with the service's weight. An instance with a warning is DEGRADED, and one that is
+// draining or in maintenance mode is DRAINING. An instance is omitted if it is critical, is on a dead node, or has a
+// weight of 0. It is also omitted if it has a host name instead of an IP address, or no port, and the log then gives
+// the reason.
+//
 // agent.go reads the catalogue, resources.go converts it to the types of Envoy, feed.go keeps the
 // result, and server.go answers proxies.
 // It is a separate program, because Envoy's libraries would add ten modules to the agent.

@@ -1,7 +1,7 @@
 /*
  * What a cluster believes of one member: precedence of claims, lives that a
- * crash must not make the member use twice, and refutation. See README.md for
- * what is and is not in it; ./check runs it and its mutants.
+ * crash must not make the member use twice, and refutation. ./check runs
+ * it and its mutants.
  *
  * One subject starts, changes its record, refutes, says goodbye, crashes and
  * starts again. The observers hold a claim each. Records are signed, hence in a
@@ -12,10 +12,26 @@
  *
  * A claim is one number, the order of which is that of member.Claim.Compare:
  * ((epoch * LIVES) + incarnation) * 4 + state; the first part is called a life.
+ *
+ * The rules:
+ *
+ *   - life_begins_once: No two runs of the member use the same epoch and incarnation.
+ *   - life_was_begun: No observer lists an epoch and incarnation that the member never used.
+ *   - no_step_back: A dead member comes back only with a later epoch or incarnation.
+ *   - no_false_alarm: The member never receives a record about itself with a later epoch or incarnation
+ *     than it currently has, unless it has reused an epoch after a restart.
+ *   - living_is_alive: Eventually, all observers list a running member as alive.
+ *   - goodbye_is_final: A graceful leave takes effect even at observers that had listed the member as
+ *     dead.
+ *   - down_is_gone, gone_alike: Eventually, all observers list a stopped member as gone, and agree on
+ *     whether it died or left.
+ *
+ * Two observers are enough, because observers do not depend on each other until the faults end. The
+ * model does not cover timing, the removal of old members, names, or two processes that share a key.
  */
 
 #ifndef OBSERVERS
-#define OBSERVERS 2                    /* enough: see README.md */
+#define OBSERVERS 2                    /* enough: see above */
 #endif
 #ifndef CRASHES
 #define CRASHES 2

@@ -1,11 +1,21 @@
 /*
  * A tombstone is forgotten while members are dead: the rules of internal/core/facts/absent.go and collect.go.
- * See README.md for what is and is not in it.
  *
  * Member 0 has deleted a key. Member 2 may write the key with an earlier time, for as long as it has not
  * seen the deletion. That write loses against the tombstone, and would win once the tombstone is forgotten.
  * Members 0 and 1 stay together. Member 2 dies and returns at any time, and may be forgotten meanwhile.
  * Its write may outlive the deletion only then, and only if member 0 had not seen it.
+ *
+ * The rules:
+ *
+ *   - deleted_stays_deleted: A value that is older than the deletion of its key can reappear only if
+ *     the deleting member had never seen that value, and the value's writer had been removed from the
+ *     member list.
+ *   - cleanup_goes_on: A dead member does not delay the removal of tombstones that it has seen. Once
+ *     the member has been dropped from the member list, it does not delay the removal of any tombstone.
+ *
+ * The model does not cover how nodes on the smaller side of a partition treat tombstones. The tests in
+ * internal/sim/stores cover that case.
  */
 
 bool seen[3];                          /* it knows the deletion */

@@ -1,12 +1,23 @@
 /*
  * A member is expelled while the others are cut off, crash and return: the rules of
- * rotation/expulsion.go and rotation/trust.go. See README.md for what is and is not in it.
+ * rotation/expulsion.go and rotation/trust.go.
  *
  * The honest members are numbered; the operator has begun the expulsion at member 0. The intruder
  * has two node keys: the one that is expelled, and a twin that joins after the start. It has the old
  * key, publishes what it likes, offers a key of its own, and opens streams whenever a key lets it.
  * Operators run any command at any member, at any time. A cut parts any one member from the other
  * honest ones, and never from the intruder.
+ *
+ * The rules:
+ *
+ *   - members_can_talk: Any two honest members have a key in common.
+ *   - intruder_lacks_key: The new key is given neither to the expelled intruder nor to an unknown node
+ *     that later joins with the old key.
+ *   - nothing_is_exchanged: A member that has removed the old key has no connection to the intruder.
+ *   - expulsion_ends: If the operator repeats the command that expels the intruder, all members end up
+ *     with the new key and have banned the intruder.
+ *
+ * keys.pml says what the models of keys do not cover.
  */
 
 #ifndef MEMBERS

@@ -1,12 +1,22 @@
 /*
  * A ring key is replaced while members are cut off, crash and return: the rules of package
- * rotation. See README.md for what is and is not in it; ./check runs it and its mutants.
+ * rotation. ./check runs it and its mutants.
  *
  * Key 0 is the old one, key 1 the new one. A member has a ring in memory and one on disk, each
  * a set of keys and a primary one. A step is decided by one member, the operator's, from what all
  * members have published; what they publish may reach it late, but never before it is true. Others
  * learn of a step by gossip at any time after, if they are up and not cut off. A cut parts member 0 from
  * all others. Nobody leaves, and no member is left out by name.
+ *
+ * The rules:
+ *
+ *   - members_can_talk: Any two honest members have a key in common.
+ *   - removed_key_is_gone: Once all members have learned that the old key was removed, none of them
+ *     still holds it.
+ *
+ * The three models of keys do not cover members that the operator explicitly leaves out of a rotation,
+ * lost keys, or two simultaneous expulsions. The tests of package rotation run the real code against
+ * members that publish forged key states.
  */
 
 #ifndef MEMBERS

@@ -1,11 +1,24 @@
 /*
  * A member that was away gets the key by itself: the rules of rotation/absent.go and
- * rotation/return.go. See README.md for what is and is not in it.
+ * rotation/return.go.
  *
  * An operator replaces the key at member 0, as a rotation or as an expulsion. Member 1 gets the key
  * and hears of the steps at any time. A third member is stopped before that, and starts, crashes and
  * meets anybody who shares its key. The intruder has the old key. Its twin joins after the start and
  * stops again, and it publishes a list of absent members of its own.
+ *
+ * The rules:
+ *
+ *   - stranger_lacks_key: The new key is given neither to the expelled intruder nor to an unknown node
+ *     that later joins with the old key.
+ *   - later_writes_stay_out: A member that was down while the intruder was expelled does not pass the
+ *     intruder's later writes on to the cluster when it comes back, provided that it learns of the
+ *     expulsion in time. The variant NO_EXCEPTION omits this condition, and shows that the rule then
+ *     fails.
+ *   - member_returns: Any member that took part in the rotation offers the new key to the member that
+ *     was down.
+ *
+ * keys.pml says what the models of keys do not cover.
  */
 
 #define AWAY 1                         /* sets of nodes */

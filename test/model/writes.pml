@@ -1,7 +1,7 @@
 /*
  * The identities of writes (docs/internals/design.md, "Replication"): no two writes may share
  * one, and none may be hidden, whatever the disk and the clock of their node say.
- * See README.md; ./check runs this model and its mutants.
+ * ./check runs this model and its mutants.
  *
  * One node starts, writes, saves, is copied to a backup, crashes, and starts again
  * from its disk or from the backup. Its clock shows any time at a start, right or
@@ -10,6 +10,17 @@
  *
  * A write is known by (epoch, number). A node that knows a write never accepts another
  * one with the same identity. Writes are told apart here by the order in which they were made.
+ *
+ * The rules:
+ *
+ *   - identity_is_unique: No two writes have the same epoch and sequence number.
+ *   - epoch_is_later: A starting node uses a higher epoch than the epoch stored on its disk.
+ *   - nothing_is_hidden: A write that any node has seen reaches all nodes.
+ *   - lives_part: Even if a restart from an old disk makes the node reuse an epoch, it eventually moves
+ *     to an epoch in which none of its other runs has written.
+ *
+ * The model assumes that each time the node starts, it numbers its writes from a random value that is
+ * far from those of its other runs.
  */
 
 #ifndef STARTS

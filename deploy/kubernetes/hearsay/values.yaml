@@ -4,7 +4,13 @@ kind: DaemonSet
 
 # By default, the objects are named after the release. nameOverride changes that name to RELEASE-NAME, unless the
 # release's name already contains NAME, and fullnameOverride replaces the whole name. Set either value if the chart
-# is a dependency of another chart. An installed release keeps its names.
+# is a dependency of another chart. In the templates of that chart, {{ include "hearsay.fullname" .Subcharts.hearsay }} is
+# the name of the agents' Service, and Helm prints this chart's warnings only with --render-subchart-notes.
+#
+# An installed release keeps its names, so to rename the objects, uninstall the release and install it again. A
+# DaemonSet then finds its data again, but a StatefulSet gets new volumes, so back up and restore its data. Tools that
+# rely on helm template cannot see the installed names. With those tools, never change an override after the
+# installation.
 nameOverride: ""
 fullnameOverride: ""
 
@@ -83,6 +89,10 @@ settings: {}
 storage: 1Gi
 # Empty is the default class, and "-" is none. Kubernetes allows no change of size or class after the install.
 storageClass: ""
+# If one release must not be able to read another release's data, give each its own hostPath. A DaemonSet with a new
+# release name or namespace takes over the data of an uninstalled release only if that release was the first to store
+# data on those nodes. Otherwise, set settings.data-owner to the previous RELEASE.NAMESPACE, and keep that setting from
+# then on. In both cases, the new release needs the previous release's ring.key.
 hostPath: /var/lib/hearsay
 
 # For clusters with members outside of Kubernetes that cannot reach the addresses of pods.

@@ -122,12 +122,14 @@ func parse(t *testing.T, file, script string) (steps []*step) {
 	return steps
 }
 
-// differences returns the page of the manual that lists the differences from Consul.
+// differences returns the page of the manual that lists the differences from Consul, followed by the minor ones.
 func differences(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile("../../../docs/reference/consul-differences.md")
 	must(t, err)
-	return string(text)
+	minor, err := os.ReadFile("differences.txt")
+	must(t, err)
+	return string(text) + string(minor)
 }
 
 // player plays a script to one agent.

@@ -14,12 +14,16 @@ import (
 // either do not produce these situations, or treat them as a precondition of a rule or as a [Leniency].
 var pageOnly = map[int][]string{
 	1:  {"Too few members have a data directory", "The writer was resumed from a memory snapshot"},
-	2:  {"A member starts from an old disk", "Only retired members knew of the value"},
+	2:  {"A member starts from an old disk"},
 	7:  {"The cluster holds more than twice the size limit"},
 	9:  {"The network or the CPUs are overloaded"},
 	10: {"A program that embeds a node stops"},
-	11: {"A client keeps writing without waiting", "A member has less than 32 kbit/s"},
+	11: {"A client keeps writing without waiting", "A member has less than the [minimum"},
 }
+
+// unlisted are the exceptions that have no list item on the page, because their effect is brief or the guarantee
+// itself mentions them. The comments of their constants explain them.
+var unlisted = []Exception{SlowSource, WriterRewound, ArrivesInPart, WrongClocks}
 
 // Each exception is a list item below the heading of its guarantee, and begins with its name in bold.
 func TestThePageStatesEachExceptionAndNoOther(t *testing.T) {
@@ -34,8 +38,8 @@ func TestThePageStatesEachExceptionAndNoOther(t *testing.T) {
 		}
 		text, _, _ = strings.Cut(text, "\n#")
 		names := slices.Clone(pageOnly[g])
-		for _, e := range Exceptions {
-			if e.Guarantee == g {
+		for i, e := range Exceptions {
+			if e.Guarantee == g && !slices.Contains(unlisted, Exception(i)) {
 				names = append(names, e.Words)
 			}
 		}

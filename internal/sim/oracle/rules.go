@@ -82,25 +82,35 @@ type Exception uint8
 
 // The exceptions.
 const (
+	// While all copies of a write are offline, the write can also be lost if you expel any other member, or if the
+	// writer restarts 100 times. Fewer restarts suffice once the list of writers has 20,000 entries.
 	Expulsion Exception = iota
 	ReplacedByUnseen
 	DeletionLost
 	LeaseRenewed // needs more deletions than any driver makes, so it excuses nothing
+	// A slow writer's data arrives only as fast as its link allows. Meanwhile the receiver keeps syncing with the
+	// other members, unless it is still catching up after a start or a partition.
 	SlowSource
 	Restarted
 	WriterGone
+	// If a writer restarts without its data directory and with a clock that went back, other members mistake the new
+	// process for a process that has ended, and briefly apply its writes in any order.
 	WriterRewound
 	NoLongerCounts
+	// Receivers normally hold a write back until the same writer's earlier writes have arrived, but some writes cannot
+	// wait. One slow writer can then make healthy members stale until they have its earlier writes.
 	ArrivesInPart
 	Founder
 	FewWitnesses
+	// Members schedule their probes by the clock, so clock skew can delay the first probe of a failed member, at worst
+	// by one second per member.
 	WrongClocks
 	SenderStopped
 	JustJoined
 )
 
 // Exceptions has the guarantee of each exception, and the words with which docs/guarantees.md states it.
-// A test compares them with the page.
+// A test compares them with the page, and names the few exceptions that the page does not list.
 var Exceptions = [...]struct {
 	Guarantee int
 	Words     string
@@ -108,7 +118,7 @@ var Exceptions = [...]struct {
 	Expulsion:        {1, "The writer is expelled, or all members with a copy stay offline"},
 	ReplacedByUnseen: {1, "A later write replaced it"},
 	DeletionLost:     {2, "All members that had the deletion lose their data"},
-	LeaseRenewed:     {2, "The value is a lease, and its writer was cut off and retired"},
+	LeaseRenewed:     {2, "The value's writer was retired, and comes back with its data"},
 	SlowSource:       {3, "A member is receiving from a slow writer"},
 	Restarted:        {4, "The member has restarted since"},
 	WriterGone:       {5, "The writer is gone, and no member within reach has the earlier write"},

@@ -114,7 +114,7 @@ type pipe struct {
 	ends     [2]net.Conn
 }
 
-// differs ends a test whose subject is a row of "What is different" in docs/from-memberlist.md.
+// differs ends a test whose subject is one of the "Differences from memberlist" in the package comment.
 func (w *world) differs(when bool) {
 	if when {
 		w.Skip("a documented difference")
