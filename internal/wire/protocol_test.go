@@ -60,7 +60,7 @@ func TestProtocolPage(t *testing.T) {
 func protocolBlocks() map[string]string {
 	blocks := map[string]string{"types": typesBlock(), "limits": limitsBlock(), "root": rootBlock()}
 	for _, g := range goldens() {
-		if g.name == "ping" || g.name == "ping-req" { // they teach the notation of the vectors
+		if g.name == "ping" { // it teaches the notation of the vectors
 			blocks[g.name] = goldenBlock(g)
 		}
 	}
