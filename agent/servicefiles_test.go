@@ -336,8 +336,8 @@ func TestAStartOffersNoNewServiceWhoseChecksAreUnknown(t *testing.T) {
 	}{
 		"the first start":        {nil, broken + "}", "", "api web"},
 		"the file is removed":    {nil, "", "", "api web"},
-		"a saved service":        {map[string]string{"db.hcl": db}, broken + "}", "api db", "api db web"},
-		"the file was read once": {map[string]string{"up.hcl": db}, broken + "}", "api db", "api web"},
+		"a saved service":        {map[string]string{"db.hcl": db}, broken + "}", "db", "api db web"},
+		"the file was read once": {map[string]string{"up.hcl": db}, broken + "}", "db", "api web"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg, write := serviceDir(t)

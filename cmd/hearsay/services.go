@@ -217,13 +217,14 @@ func notAService(ctx context.Context, cl *client.Client, id, verb string, err er
 		return err
 	}
 	m, lookupErr := cl.Member(ctx, id)
+	command := strings.Join([]string{"hearsay", "maint", verb}, " ")
 	switch {
 	case lookupErr != nil:
 		return err
 	case m.Self:
-		return fmt.Errorf("%q is this host, not a service; for the whole host, run \"hearsay maint %s\" without an ID", id, verb)
+		return fmt.Errorf("%q is this host, not a service; for the whole host, run %q without an ID", id, command)
 	}
-	return fmt.Errorf("%q is a host, not a service of this agent; run \"hearsay maint %s\" without an ID on that host, or with --http for its agent", id, verb)
+	return fmt.Errorf("%q is a host, not a service of this agent; run %q without an ID on that host, or with --http for its agent", id, command)
 }
 
 type drainCmd struct {

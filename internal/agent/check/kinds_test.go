@@ -255,7 +255,7 @@ func TestOutputHasNoPassword(t *testing.T) {
 	}))
 	d := catalog.Definition{HTTP: "http://monitor:sesame@" + server.Listener.Addr().String()}
 	answered := once(t, Config{}, d)
-	expect(t, answered, catalog.Passing, "monitor:xxxxx@")
+	expect(t, answered, catalog.Passing, "http://"+server.Listener.Addr().String())
 	server.Close()
 	for _, got := range []result{answered, once(t, Config{}, d), once(t, Config{}, catalog.Definition{HTTP: d.HTTP + "/%"})} {
 		if strings.Contains(got.output, "sesame") {

@@ -26,8 +26,21 @@ func misspeltChecks(o *object) (found []field) {
 	for _, f := range o.rest() {
 		near := typo.Near(plain(f.name), "check") || typo.Near(plain(f.name), "checks")
 		isFreeText := plain(f.name) == "nodemeta" // a setting of Consul, whose keys the operator chooses
-		hides := near || (looksLikeCheck(f.value) && !isFreeText)
+		isNamedAsCheck := strings.Contains(plain(f.name), "check") && (f.value.kind == isObject || f.value.kind == isList)
+		hides := near || isNamedAsCheck || (looksLikeCheck(f.value) && !isFreeText)
 		if hides && f.counts() {
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+// hiddenChecks is misspeltChecks for a service, in which the fields of a check may also stand without their "check".
+func hiddenChecks(service *object) []field {
+	found := misspeltChecks(service)
+	for _, f := range service.rest() {
+		isOfCheck := slices.Contains([]string{"http", "tcp", "grpc", "interval", "ttl"}, plain(f.name))
+		if isOfCheck && len(found) == 0 && f.counts() {
 			found = append(found, f)
 		}
 	}

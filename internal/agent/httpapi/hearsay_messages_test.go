@@ -53,7 +53,7 @@ func agentWith(t *testing.T, name string, set func(*Config, *hearsay.Node), seed
 		<-done
 	})
 	_, addr := start(t, newFake(), func(c *Config) {
-		c.Node, c.Agent, c.Recent, c.MessageMax = node, c.Agent, log, eventMax
+		c.Node, c.Recent, c.MessageMax = node, log, eventMax
 		set(c, node)
 	})
 	c, err := client.New(addr, client.Options{})

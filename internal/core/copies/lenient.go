@@ -92,10 +92,20 @@ func (w *Writer) judgeUnsaved(now member.Time, wait *Wait, t tally) Outcome {
 		return Pending
 	case t.likely > 0 && wait.forAnyone.Running(now):
 		return Pending
-	case wait.sawDisk:
+	case wait.sawDisk, w.hasDeadDisk():
 		return Unsaved
 	}
 	return Reached
+}
+
+// hasDeadDisk reports whether a dead member is known to have a disk. A cluster does not become one without disks by a crash.
+func (w *Writer) hasDeadDisk() bool {
+	for id, h := range w.holdings { //purity:ok the result does not depend on the order
+		if _, state, _ := w.cfg.Members.Reach(id); state == member.Dead && h.hasDisk() {
+			return true
+		}
+	}
+	return false
 }
 
 // excuseLate excuses the disks that were asked for the write of a wait, and have not answered.

@@ -101,8 +101,11 @@ func (s *drainer) awaitsContact(l *Loop) bool {
 // lossOf returns the error for writes and messages of which this node holds the only copy, unless nobody will miss them.
 // A member that has crashed would get the writes after its restart, but not the messages.
 func (c peerCount) lossOf(writes, messages bool) error {
-	writes = writes && (c.outliveNode() || c.crashed > 0)
-	messages = messages && c.outliveNode()
+	return lossOf(writes && (c.outliveNode() || c.crashed > 0), messages && c.outliveNode())
+}
+
+// lossOf returns the error for writes and messages that are lost; nil if neither are.
+func lossOf(writes, messages bool) error {
 	switch {
 	case writes && messages:
 		return fmt.Errorf("KV writes and messages: %w", ErrUndelivered)
@@ -131,13 +134,18 @@ type peerCount struct {
 	responsive  int // live members that have not been silent for stopSilence
 	left        int // within the last seconds before Leave was called, or since then
 	unreachable int // members that may be running behind a partition, or that have died since Leave was called
+	dead        int // all dead members that may return
 	crashed     int // the other dead members, unless a new member has taken their names
 }
 
 func (l *Loop) countPeers(began core.Time) (c peerCount) {
 	now := l.Now()
 	for i := 1; i < l.Machine.Len(); i++ {
-		switch v := l.Machine.Member(i); {
+		v := l.Machine.Member(i)
+		if v.Claim.State == member.Dead && v.Standing != member.Replaced {
+			c.dead++
+		}
+		switch {
 		case !v.Claim.State.Gone():
 			c.live++
 			if now.Sub(max(began, l.heard[v.ID])) < stopSilence {

@@ -60,7 +60,11 @@ func (s *drainer) lossNow(l *Loop) (waits bool, loss error) {
 		return false, nil
 	}
 	peers, writes := l.countPeers(s.began), l.Machine.SharedOnlyHere()
-	loss = peers.lossOf(writes, l.underway.holdsOnlyCopy())
+	// The disk goes with the node, so members that have only stopped would miss its writes too. Dead members may also lack
+	// the writes of others, which this node is the last to hold.
+	missed := writes && l.Machine.Len() > 1
+	isLastHolder := peers.live == 0 && peers.dead > 0 && l.Machine.SharedStats().Bytes > 0
+	loss = lossOf(missed || isLastHolder || (writes && peers.outliveNode()), l.underway.holdsOnlyCopy() && peers.outliveNode())
 	waits = loss != nil && peers.canTakeData() && time.Now().Before(s.goodbyeAt)
 	if waits {
 		s.ask(l, writes)
