@@ -23,9 +23,9 @@ func (a *Agent) sayGoodbye() error {
 	return nil
 }
 
-// AwaitOtherCopy lets the HTTP interface refuse a leave that would abandon data; see [door.AwaitOtherCopy].
+// AwaitOtherCopy lets the HTTP interface refuse a leave that would abandon data; see door.Inside.AwaitOtherCopy.
 func (s surface) AwaitOtherCopy(ctx context.Context) (resume func(), err error) {
-	return door.AwaitOtherCopy(ctx, s.node)
+	return door.Inside.AwaitOtherCopy(ctx, s.node)
 }
 
 // withdrawAfter is how long the services of a stopping agent stay in discovery while its goodbye waits for unsent data.

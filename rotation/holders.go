@@ -69,9 +69,9 @@ func barredAtStart(remembered []byte, ring *seal.Ring) nodeSet {
 func (k *Keyring) bar() {
 	if ids := k.machine.barred(); k.barred == nil || !slices.Equal(ids, *k.barred) {
 		k.barred = &ids
-		door.SetExpelled(k.node, ids)
+		door.Inside.SetExpelled(k.node, ids)
 	}
-	for _, p := range door.TakeKeyProofs(k.node) {
+	for _, p := range door.Inside.TakeKeyProofs(k.node) {
 		k.machine.noteHolder(p.Node, p.Key)
 	}
 }

@@ -36,7 +36,7 @@ func (p *program) has(key string) bool {
 }
 
 func holdersAt(k *Keyring) []string {
-	holders, _ := inside{}.Expulsions(k)
+	holders, _ := k.Expulsions()
 	return holders
 }
 
@@ -132,7 +132,7 @@ func TestANodeRefusesExpelledNodesFromItsStart(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg := hearsay.Config{Name: "n1", Ring: n.disk, Transport: place, Logger: slog.New(slog.DiscardHandler)}
-		started, err := hearsay.Start(inside{}.StartContext(t.Context(), n.memo, n.disk), cfg) // without a keyring
+		started, err := hearsay.Start(StartContext(t.Context(), n.memo, n.disk), cfg) // without a keyring
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
-func (n *node) isLockedOut() bool { return inside{}.LockedOut(n.Keyring) != nil }
+func (n *node) isLockedOut() bool { return n.Keyring.LockedOut() != nil }
 
 // The members that were skipped are the majority, so they never count as cut off.
 func TestMembersThatAnExpulsionSkippedAreLockedOutAtOnce(t *testing.T) {

@@ -57,7 +57,7 @@ func (m Method[In, Out]) Handle(ctx context.Context, node *hearsay.Node, f func(
 		panic(fmt.Sprintf("typed: method %q: %v", m.Topic, err))
 	}
 	m.Errors = slices.Clone(m.Errors)
-	door.HandleMethod(ctx, node, m.Topic, cmp.Or(m.Limit, defaultLimit), func(ctx context.Context, q hearsay.Question) (answer []byte, err error) {
+	door.Inside.HandleMethod(ctx, node, m.Topic, cmp.Or(m.Limit, defaultLimit), func(ctx context.Context, q hearsay.Question) (answer []byte, err error) {
 		defer func() {
 			if r := recover(); r != nil {
 				node.Logger().Error("handler panicked", "topic", m.Topic, "peer", q.AskerName, "panic", r, "stack", string(debug.Stack()))

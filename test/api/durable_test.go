@@ -184,7 +184,7 @@ func agentsNode(t *testing.T, path string) (*Node, *datadir.Dir) {
 	cfg := alone(func(c *Config) { c.Identity = identity(1) })
 	dir, err := datadir.Open(path, snapshot.Identity{Cluster: cfg.Ring.Cluster(), Node: cfg.Identity.ID()}, cfg.Logger)
 	mustSucceed(t, err)
-	n, err := door.Start(t.Context(), cfg, dir)
+	n, err := door.Inside.Start(t.Context(), cfg, dir)
 	mustSucceed(t, err)
 	t.Cleanup(func() { _ = n.Close() })
 	return n, dir
@@ -244,14 +244,14 @@ func TestOnlyTheAgentsOwnWritesSkipTheDiskOfItsNode(t *testing.T) {
 	}
 	mustSucceed(t, os.Rename(filepath.Join(path, "facts"), filepath.Join(path, "gone")))
 	mustSucceed(t, errorOf(n.Facts("").Put(t.Context(), "k", "v")))
-	if _, err := door.ForApplication(n).Facts("").Put(t.Context(), "k", "v"); !errors.Is(err, ErrUnsaved) {
+	if _, err := door.Inside.ForApplication(n).Facts("").Put(t.Context(), "k", "v"); !errors.Is(err, ErrUnsaved) {
 		t.Errorf("the write of the application returns %v", err)
 	}
 }
 
 func TestTheWritesOfOneCallShareASync(t *testing.T) {
 	n, dir := agentsNode(t, t.TempDir())
-	f, writes := door.ForApplication(n).Facts(""), make([]FactWrite, 2000)
+	f, writes := door.Inside.ForApplication(n).Facts(""), make([]FactWrite, 2000)
 	for i := range writes {
 		writes[i].Key = fmt.Sprint(i)
 	}

@@ -16,7 +16,7 @@ import (
 	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	corefacts "github.com/hearsay-gossip/hearsay/internal/core/facts"
-	"github.com/hearsay-gossip/hearsay/internal/hinge"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -25,7 +25,7 @@ import (
 const backlogMax = 1024
 
 // driverOf returns what is inside a node, so that a test can stall it or look at its queues.
-func driverOf(n *Node) *driver.Driver { return hinge.Open(n).Driver(n).(*driver.Driver) }
+func driverOf(n *Node) *driver.Driver { return door.Inside.Driver(n).(*driver.Driver) }
 
 // The queue of a sequence is freed when the program stops using the sequence, even if its context
 // has not ended.

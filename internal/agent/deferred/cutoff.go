@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
-	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/hinge"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -33,7 +32,7 @@ func Follow(ctx context.Context, node Node) {
 		if repeat(ctx, node, now) {
 			more = sleep.For(ctx, repeatEvery)
 		} else {
-			_, more = door.NextBelow(ctx, stored, now, keysOf(node))
+			_, more = hinge.Open(view.Facts{}).NextBelow(ctx, stored, now, keysOf(node))
 		}
 	}
 }
@@ -48,9 +47,9 @@ func repeat(ctx context.Context, node Node, now view.FactSnapshot) (found bool) 
 		}
 		found = true
 		isLast := stored.Now().Sub(record.Time) >= noticeTime && !MayBeCutOff(ctx, stored)
-		_, err = door.DeleteOlder(ctx, node.Facts(""), d.userKeys(node, record.Time), record.Time)
+		_, err = hinge.Open(view.Facts{}).DeleteOlder(ctx, node.Facts(""), d.userKeys(node, record.Time), record.Time)
 		if err == nil && isLast { // that spares the record of a later request
-			_, _ = door.DeleteOlder(ctx, stored, []string{record.Key}, record.Time.Add(time.Millisecond)) // or else the next time
+			_, _ = hinge.Open(view.Facts{}).DeleteOlder(ctx, stored, []string{record.Key}, record.Time.Add(time.Millisecond)) // or else the next time
 		}
 	}
 	return found

@@ -36,7 +36,7 @@ func agentsWithDisks(t *testing.T, kinds string) (all []*Server, dirs []string) 
 		if kind == 'd' {
 			cfg.DataDir = t.TempDir()
 		}
-		n, err := door.Start(t.Context(), cfg, nil)
+		n, err := door.Inside.Start(t.Context(), cfg, nil)
 		check(t, err)
 		t.Cleanup(func() { n.Close() })
 		c, err := catalog.Start(catalog.Config{Node: n, Logger: discard})

@@ -14,7 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/discover"
 	"github.com/hearsay-gossip/hearsay/internal/bubble"
-	"github.com/hearsay-gossip/hearsay/internal/hinge"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/ring"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
@@ -212,5 +212,5 @@ func (textCodec) Decode(b []byte) (string, error)    { return string(b), nil }
 
 func (*realHosts) requestEntries(p *program) int {
 	node := p.AnyNode.(*hearsay.Node)
-	return hinge.Open(node).Driver(node).(interface{ RequestEntries() int }).RequestEntries()
+	return door.Inside.Driver(node).(interface{ RequestEntries() int }).RequestEntries()
 }

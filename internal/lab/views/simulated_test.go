@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/hinge"
 	"github.com/hearsay-gossip/hearsay/ring"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
@@ -135,5 +134,5 @@ func (*simulatedHosts) handleSlowly(p *program, f func(string) (string, error)) 
 }
 
 func (*simulatedHosts) requestEntries(p *program) int {
-	return hinge.Open((*sim.Cluster)(nil)).RequestEntries(nodeOf(p))
+	return nodeOf(p).RequestEntries()
 }

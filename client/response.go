@@ -1,21 +1,10 @@
 package client
 
-import (
-	"net/http"
-
-	"github.com/hearsay-gossip/hearsay/internal/hinge"
-)
-
-// inside has what the command line needs beyond the API.
-type inside struct{}
-
-type hinged = hinge.To[inside]
-
-var _ = Client{}.hinged // only other packages use it, which the linter cannot see
+import "net/http"
 
 // OnResponse makes a client call a function with each response, whose body it must not read. isRefusal is set if an
 // agent has said why it refuses the request. Calls may be concurrent. It must be called before the client is used.
-func (inside) OnResponse(c *Client, do func(resp *http.Response, isRefusal bool)) { c.responded = &do }
+func (c *Client) OnResponse(do func(resp *http.Response, isRefusal bool)) { c.responded = &do }
 
 // noteResponse calls that function. failure is nil for a success.
 func (c *Client) noteResponse(resp *http.Response, failure *Error) {

@@ -1,21 +1,10 @@
 package agent
 
-import (
-	"errors"
-
-	"github.com/hearsay-gossip/hearsay/internal/hinge"
-)
-
-// inside has what the command needs beyond the API.
-type inside struct{}
-
-type hinged = hinge.To[inside]
-
-var _ = Agent{}.hinged // only other packages use it, which the linter cannot see
+import "errors"
 
 // RingPath returns the path of the ring.key that an agent with these settings uses. After a rotation that is the one
 // in its data directory. Only SecretDir, DataDir and DataOwner matter.
-func (inside) RingPath(cfg Config) (string, error) {
+func RingPath(cfg Config) (string, error) {
 	if cfg.SecretDir == "" {
 		return "", errors.New("an agent without a secret directory has no ring.key")
 	}
