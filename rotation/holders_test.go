@@ -98,7 +98,7 @@ func TestAnExpelledNodeThatObtainsTheKeyIsRefusedAndReported(t *testing.T) {
 				t.Errorf("n%d reports the holders %q", p.index, got)
 			}
 		}
-		if !second.keyring.Status().Expelling || (inside{}).LockedOut(out.keyring) == nil {
+		if !second.keyring.Status().Expelling || out.keyring.LockedOut() == nil {
 			t.Error("the expulsion counts as finished, or the expelled node as inside")
 		}
 
@@ -173,7 +173,7 @@ func TestAnExpulsionFailsIfItsNodeReadsTheKeyInASharedDirectory(t *testing.T) {
 		_, err = first.keyring.Readmit(ctx, "n2")
 		first.check(err)
 		out.requireMember(e.Key, "inside", "outside")
-		if err := (inside{}).LockedOut(out.keyring); err != nil || first.keyring.Status().Expelling {
+		if err := out.keyring.LockedOut(); err != nil || first.keyring.Status().Expelling {
 			t.Errorf("after its readmission: %v, %+v", err, first.keyring.Status())
 		}
 	})

@@ -97,7 +97,7 @@ func (n *Node) WaitJoined(ctx context.Context) error {
 
 // WaitReplicated lets time pass until a number of live members, this node included, are known to have
 // a write of this node, also on their disks if they have any; 0 stands for all of them. For a zero Dot it returns at
-// once. Errors are [view.ErrDot] for any other write, [view.ErrUnsaved] if a disk that it needs hangs for 8 s, and
+// once. Errors are [hearsay.ErrDot] for any other write, [view.ErrUnsaved] if a disk that it needs hangs for 8 s, and
 // those of [Node.WaitJoined].
 func (n *Node) WaitReplicated(ctx context.Context, dot Dot, members int) error {
 	if dot == (Dot{}) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/view"
+	"github.com/hearsay-gossip/hearsay"
 )
 
 func TestWaitingLetsTimePass(t *testing.T) {
@@ -31,7 +31,7 @@ func TestWaitingLetsTimePass(t *testing.T) {
 			t.Errorf("%s lacks a replicated write", other.Name())
 		}
 	}
-	if err := lab.Node(0).WaitReplicated(ctx, dot, 1); !errors.Is(err, view.ErrDot) {
+	if err := lab.Node(0).WaitReplicated(ctx, dot, 1); !errors.Is(err, hearsay.ErrDot) {
 		t.Errorf("the write of another node: %v", err)
 	}
 	began := lab.Now()

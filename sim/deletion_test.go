@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/sim"
-	"github.com/hearsay-gossip/hearsay/view"
 )
 
 func TestDeleteRemovesAValueThatACutOffNodeLacks(t *testing.T) {
@@ -14,12 +14,12 @@ func TestDeleteRemovesAValueThatACutOffNodeLacks(t *testing.T) {
 	for _, c := range []struct {
 		side  []int
 		after time.Duration
-		terms view.Terms
+		terms hearsay.Terms
 	}{
-		{[]int{4}, 10 * time.Millisecond, view.Terms{}},
-		{[]int{3, 4}, 10 * time.Millisecond, view.Terms{}},
-		{[]int{4}, 3 * time.Second, view.Terms{NoSync: true}},
-		{[]int{4}, time.Minute, view.Terms{}},
+		{[]int{4}, 10 * time.Millisecond, hearsay.Terms{}},
+		{[]int{3, 4}, 10 * time.Millisecond, hearsay.Terms{}},
+		{[]int{4}, 3 * time.Second, hearsay.Terms{NoSync: true}},
+		{[]int{4}, time.Minute, hearsay.Terms{}},
 	} {
 		lab := sim.New(t, sim.Options{Nodes: 5})
 		lab.Advance(10 * time.Second)
@@ -44,10 +44,10 @@ func TestDeleteOfAMissingKeyIsNoChangeWhileAllMembersRespond(t *testing.T) {
 	changes := lab.Node(1).Facts("").Watch(t.Context(), "")
 	for range changes { // the empty store
 	}
-	for _, terms := range []view.Terms{{}, {NoSync: true}} {
+	for _, terms := range []hearsay.Terms{{}, {NoSync: true}} {
 		began := lab.Now()
 		dot, err := lab.Node(0).Facts("").On(terms).Delete(t.Context(), "k")
-		if waited := lab.Now() > began; err != nil || dot != (view.Dot{}) || waited == terms.NoSync {
+		if waited := lab.Now() > began; err != nil || dot != (hearsay.Dot{}) || waited == terms.NoSync {
 			t.Errorf("%+v: wrote %v in %v: %v", terms, dot, lab.Now()-began, err)
 		}
 	}
@@ -64,7 +64,7 @@ func TestAHandlerThatDeletesWhatItSeesDoesNotWakeItselfAtAStaleNode(t *testing.T
 	lab.Cut([]int{0}, []int{1, 2})
 	lab.Advance(time.Minute)
 	jobs, calls := lab.Node(0).Facts("jobs"), 0
-	jobs.Handle(t.Context(), "", func(ctx context.Context, c view.Change) {
+	jobs.Handle(t.Context(), "", func(ctx context.Context, c hearsay.Change) {
 		if c.Fact.Key != "" && calls < 100 {
 			calls++
 			must(t, done(jobs.Delete(ctx, c.Fact.Key)))

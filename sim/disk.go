@@ -6,15 +6,15 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/core/facts"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // ErrNoDataDir is the error of [Node.Sync] without [Options.KeepDisk].
-var ErrNoDataDir = view.ErrNoDataDir
+var ErrNoDataDir = hearsay.ErrNoDataDir
 
 // Sync puts the shared facts that the node knows on its disk, which takes no time.
 // While the disk hangs, it lets time pass. Errors: [ErrNoDataDir], and those of [Node.WaitJoined].

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
-	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // must fails a test over a refused write.
@@ -266,7 +266,7 @@ func TestARegisterHasOneLimit(t *testing.T) {
 	page := lab.Node(0).Facts("").Register("page")
 	for range 2 {
 		must(t, done(page.Put(t.Context(), strings.Repeat("x", 508<<10))))
-		if _, err := page.Put(t.Context(), strings.Repeat("x", 509<<10)); !errors.Is(err, view.ErrFactValue) {
+		if _, err := page.Put(t.Context(), strings.Repeat("x", 509<<10)); !errors.Is(err, hearsay.ErrFactValue) {
 			t.Errorf("509 KiB: %v", err)
 		}
 	}

@@ -20,7 +20,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/typed"
-	"github.com/hearsay-gossip/hearsay/view"
 )
 
 type writeCall func(context.Context, Facts) error
@@ -60,7 +59,7 @@ func fillEveryType(t *testing.T, f Facts) {
 
 func entriesOf(f Facts) string {
 	var all []string
-	for e := range view.Entries(f.Snapshot(), "") {
+	for e := range f.Snapshot().Entries("") {
 		all = append(all, e.Type+" "+e.Key+"="+e.Value)
 	}
 	return strings.Join(all, ", ")

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/view"
+	"github.com/hearsay-gossip/hearsay"
 )
 
 // backup returns a backup of the facts as they are now.
@@ -19,7 +19,7 @@ func (c cluster) backup() string {
 }
 
 func (c cluster) lease(key string) {
-	c.must(c.facts(1).On(view.Terms{Lease: true}).Put(c.t.Context(), key, "live"))
+	c.must(c.facts(1).On(hearsay.Terms{Lease: true}).Put(c.t.Context(), key, "live"))
 	c.Advance(time.Second)
 }
 

@@ -14,13 +14,13 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/internal/limit"
 	"github.com/hearsay-gossip/hearsay/internal/plaintext"
-	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // The entries of a backup are held in memory, since nothing may be deleted before all have proved
@@ -250,9 +250,9 @@ func check(e *api.BackupEntry, kind string, taken map[slot]bool) error {
 	key := string(e.Key)
 	switch {
 	case key == "" || len(key) > limit.FactKey || strings.Contains(key, "\x00"):
-		return view.ErrFactKey
+		return hearsay.ErrFactKey
 	case len(e.Value) > api.KVValueMax:
-		return view.ErrFactValue
+		return hearsay.ErrFactValue
 	case kind != "" && e.Type != "value":
 		return errors.New(`a record has the type "value"`)
 	}

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
-	"github.com/hearsay-gossip/hearsay/internal/hinge"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
-	"github.com/hearsay-gossip/hearsay/view"
 )
 
 const (
@@ -19,8 +19,8 @@ const (
 
 // MayBeCutOff reports whether other members may have keys that the node of some facts has missed. It waits for them
 // to respond, unless the terms of the facts have NoSync.
-func MayBeCutOff(ctx context.Context, facts view.Facts) bool {
-	return hinge.Open(facts).MayLackWrites(ctx, facts)
+func MayBeCutOff(ctx context.Context, facts hearsay.Facts) bool {
+	return door.Inside.MayLackWrites(ctx, facts)
 }
 
 // Follow carries out the stored deletions of prefixes again and again, until the node is no longer cut off. It returns
@@ -32,14 +32,14 @@ func Follow(ctx context.Context, node Node) {
 		if repeat(ctx, node, now) {
 			more = sleep.For(ctx, repeatEvery)
 		} else {
-			_, more = hinge.Open(view.Facts{}).NextBelow(ctx, stored, now, keysOf(node))
+			_, more = door.Inside.NextBelow(ctx, stored, now, keysOf(node))
 		}
 	}
 }
 
 // repeat carries out the deletions of prefixes among some records, and reports whether there are any.
-func repeat(ctx context.Context, node Node, now view.FactSnapshot) (found bool) {
-	stored := records.Deletions.Facts(node).On(view.Terms{NoSync: true})
+func repeat(ctx context.Context, node Node, now hearsay.FactSnapshot) (found bool) {
+	stored := records.Deletions.Facts(node).On(hearsay.Terms{NoSync: true})
 	for record := range now.Below(keysOf(node)) {
 		d, err := records.JSON[Deletion](record.Key, record.Value)
 		if err != nil || d.Node != "" {
@@ -47,9 +47,9 @@ func repeat(ctx context.Context, node Node, now view.FactSnapshot) (found bool) 
 		}
 		found = true
 		isLast := stored.Now().Sub(record.Time) >= noticeTime && !MayBeCutOff(ctx, stored)
-		_, err = hinge.Open(view.Facts{}).DeleteOlder(ctx, node.Facts(""), d.userKeys(node, record.Time), record.Time)
+		_, err = door.Inside.DeleteOlder(ctx, node.Facts(""), d.userKeys(node, record.Time), record.Time)
 		if err == nil && isLast { // that spares the record of a later request
-			_, _ = hinge.Open(view.Facts{}).DeleteOlder(ctx, stored, []string{record.Key}, record.Time.Add(time.Millisecond)) // or else the next time
+			_, _ = door.Inside.DeleteOlder(ctx, stored, []string{record.Key}, record.Time.Add(time.Millisecond)) // or else the next time
 		}
 	}
 	return found

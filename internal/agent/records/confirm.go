@@ -8,7 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/internal/hinge"
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/settle"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -17,17 +18,17 @@ import (
 // so a request that repeats one which has failed, and has nothing left to write, waits for that one.
 type Confirmation struct {
 	// Facts begin the wait together with their write, which is faster. Requests that write many keys do not use them.
-	Facts view.Facts
+	Facts hearsay.Facts
 
 	goal settle.Goal
 	wait settle.Wait
 }
 
 // Expect returns the confirmation for a write to some facts, or to any others of their node.
-func Expect(facts view.Facts, goal settle.Goal) Confirmation {
+func Expect(facts hearsay.Facts, goal settle.Goal) Confirmation {
 	c := Confirmation{Facts: facts, goal: goal}
 	if goal.Copies != settle.None {
-		c.Facts, c.wait = hinge.Open(facts).Settling(facts, goal)
+		c.Facts, c.wait = door.Inside.Settling(facts, goal)
 	}
 	return c
 }

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/sleep"
-	"github.com/hearsay-gossip/hearsay/view"
 )
 
 const (
@@ -35,7 +35,7 @@ type Queue struct {
 // New returns an empty queue.
 func New() *Queue { return &Queue{turn: make(chan struct{}, 1)} }
 
-// Do calls write until it returns something other than [view.ErrFactsBusy], and returns that result. A call that
+// Do calls write until it returns something other than [hearsay.ErrFactsBusy], and returns that result. A call that
 // returns ErrFactsBusy must have changed nothing. The argument size is the number of bytes that the write holds.
 //
 // Do gives up with an error that wraps ErrFactsBusy after [WaitMax], or at once if the queue is full.
@@ -43,7 +43,7 @@ func New() *Queue { return &Queue{turn: make(chan struct{}, 1)} }
 func (q *Queue) Do(ctx context.Context, size int64, write func() error) error {
 	// The first attempt skips the queue, because a backlog does not affect invalid requests or most deletions.
 	err := write()
-	if !errors.Is(err, view.ErrFactsBusy) {
+	if !errors.Is(err, hearsay.ErrFactsBusy) {
 		return err
 	}
 	size += requestBytes
@@ -59,7 +59,7 @@ func (q *Queue) Do(ctx context.Context, size int64, write func() error) error {
 	case <-wait.Done():
 	}
 	for wait.Err() == nil {
-		if err = write(); !errors.Is(err, view.ErrFactsBusy) {
+		if err = write(); !errors.Is(err, hearsay.ErrFactsBusy) {
 			return err
 		}
 		sleep.For(wait, retryEvery)

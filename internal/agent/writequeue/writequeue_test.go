@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/view"
+	"github.com/hearsay-gossip/hearsay"
 )
 
-func busy() error { return view.ErrFactsBusy }
+func busy() error { return hearsay.ErrFactsBusy }
 
 func TestWritesAreMadeOnceAndInOrderWhenTheBacklogDrains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -58,12 +58,12 @@ func TestTimeAndMemoryAreBounded(t *testing.T) {
 		for range 2 { // the second round needs the room of the first
 			var all sync.WaitGroup
 			for range 4 {
-				all.Go(func() { expect(busy, view.ErrFactsBusy, WaitMax) })
+				all.Go(func() { expect(busy, hearsay.ErrFactsBusy, WaitMax) })
 			}
 			synctest.Wait()
-			expect(busy, view.ErrFactsBusy, 0)
+			expect(busy, hearsay.ErrFactsBusy, 0)
 			expect(func() error { return nil }, nil, 0)
-			expect(func() error { return view.ErrFactKey }, view.ErrFactKey, 0)
+			expect(func() error { return hearsay.ErrFactKey }, hearsay.ErrFactKey, 0)
 			all.Wait()
 		}
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/core/copies"
+	"github.com/hearsay-gossip/hearsay/internal/kv"
 	"github.com/hearsay-gossip/hearsay/internal/settle"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -21,7 +22,7 @@ const (
 )
 
 // Settling returns the wait for the node's writes, and a replica whose write begins that wait. Both are for one goroutine.
-func (r replica) Settling(goal settle.Goal) (view.Replica, settle.Wait) {
+func (r replica) Settling(goal settle.Goal) (kv.Replica, settle.Wait) {
 	s := &settling{replica: r, goal: goal}
 	return s, s.wait
 }
@@ -41,9 +42,9 @@ type replication struct {
 	confirmed chan []string      // the names of the members that are lacking
 }
 
-// Write implements [view.Replica].
-func (s *settling) Write(ctx context.Context, f func(view.Machine, func(core.Input))) error {
-	return s.replica.Write(ctx, func(m view.Machine, step func(core.Input)) {
+// Write implements [kv.Replica].
+func (s *settling) Write(ctx context.Context, f func(kv.Machine, func(core.Input))) error {
+	return s.replica.Write(ctx, func(m kv.Machine, step func(core.Input)) {
 		next := m.SharedDot()
 		f(m, step)
 		if m.SharedDot() != next {

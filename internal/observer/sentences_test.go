@@ -1,9 +1,10 @@
-package view
+package observer
 
 import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/internal/core/effect"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 func TestSentencesCountOneAndMany(t *testing.T) {
@@ -17,7 +18,7 @@ func TestSentencesCountOneAndMany(t *testing.T) {
 		{effect.ProbeFailed, 2, 3, "did not answer this node; 2 of 3 helpers could not reach it either, and the others were silent"},
 		{effect.MemberAccused, 1, 2, "was not reached by n2: accuser 1 of 2 needed"},
 	} {
-		if got := sentences[tt.kind](&Step{ByName: "n2", Count: tt.count, Total: tt.total}, false); got != tt.want {
+		if got := sentences[tt.kind](&step{Step: view.Step{ByName: "n2", Count: tt.count, Total: tt.total}}, false); got != tt.want {
 			t.Errorf("%v: %q, want %q", tt.kind, got, tt.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package view
+package observer
 
 import (
 	"slices"
@@ -7,12 +7,13 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/core/census"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 func TestOnlySilentMembersAreHeld(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	for standing, want := range map[member.Standing]int{member.Silent: 2, member.Ended: 0, member.Replaced: 0} {
-		members := []*Member{
+		members := []*view.Member{
 			{ID: member.NodeID{1}, State: member.Alive, Standing: member.Present, Since: now},
 			{ID: member.NodeID{2}, State: member.Dead, Standing: member.Silent, Since: now},
 			{ID: member.NodeID{3}, State: member.Dead, Standing: standing, Since: now},
@@ -26,9 +27,9 @@ func TestOnlySilentMembersAreHeld(t *testing.T) {
 
 func TestASecondFailureDoesNotBringBackADeadMember(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	var members []*Member
+	var members []*view.Member
 	for i := range 8 {
-		members = append(members, &Member{ID: member.NodeID{byte(i)}, Name: string(rune('a' + i)), State: member.Alive, Standing: member.Present, Since: now})
+		members = append(members, &view.Member{ID: member.NodeID{byte(i)}, Name: string(rune('a' + i)), State: member.Alive, Standing: member.Present, Since: now})
 	}
 	var g Guard
 	for _, step := range []struct {
@@ -64,12 +65,12 @@ func TestANewGuardHoldsOnlyMembersThatDiedTogether(t *testing.T) {
 		"two pairs that are each too few": {9, []time.Duration{0, 0, 120 * s, 120 * s}, 0, 0},
 	} {
 		start := time.Unix(1e9, 0)
-		var members []*Member
+		var members []*view.Member
 		for i, at := range c.deaths {
-			members = append(members, &Member{ID: member.NodeID{byte(i)}, State: member.Dead, Standing: member.Silent, Since: start.Add(at)})
+			members = append(members, &view.Member{ID: member.NodeID{byte(i)}, State: member.Dead, Standing: member.Silent, Since: start.Add(at)})
 		}
 		for i := range c.present {
-			members = append(members, &Member{ID: member.NodeID{byte(i), 1}, State: member.Alive, Standing: member.Present, Since: start})
+			members = append(members, &view.Member{ID: member.NodeID{byte(i), 1}, State: member.Alive, Standing: member.Present, Since: start})
 		}
 		for _, after := range []time.Duration{5 * s, 5 * time.Minute} {
 			var g Guard
@@ -89,7 +90,7 @@ func TestANewGuardHoldsOnlyMembersThatDiedTogether(t *testing.T) {
 // A node that was cut off during the crashes does not know of them, and would hold these members.
 func TestCrashedMembersAreDisputed(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	members := []*Member{
+	members := []*view.Member{
 		{ID: member.NodeID{1}, State: member.Alive, Standing: member.Present, Since: now},
 		{ID: member.NodeID{2}, State: member.Dead, Standing: member.Ended, Since: now},
 		{ID: member.NodeID{3}, State: member.Dead, Standing: member.Ended, Since: now},
@@ -109,14 +110,14 @@ func TestCrashedMembersAreDisputed(t *testing.T) {
 type guarded struct {
 	Guard
 	t       *testing.T
-	members []*Member
+	members []*view.Member
 	now     time.Time
 }
 
 func newGuarded(t *testing.T, size int) *guarded {
 	g := &guarded{t: t, now: time.Unix(1e9, 0)}
 	for i := range size {
-		g.members = append(g.members, &Member{ID: member.NodeID{byte(i)}})
+		g.members = append(g.members, &view.Member{ID: member.NodeID{byte(i)}})
 		g.set(member.Alive, i)
 	}
 	return g
@@ -159,10 +160,10 @@ func TestANegativeShareHoldsNobody(t *testing.T) {
 }
 
 func TestAMemberThatWasLeftOutOfDiscoveryIsNotHeld(t *testing.T) {
-	for name, leaveOut := range map[string]func(*Member){
-		"flapping":  func(m *Member) { m.Flapping = true },
-		"abandoned": func(m *Member) { m.Abandoned = true },
-		"replaced":  func(m *Member) { m.State, m.Standing = member.Dead, member.Replaced },
+	for name, leaveOut := range map[string]func(*view.Member){
+		"flapping":  func(m *view.Member) { m.Flapping = true },
+		"abandoned": func(m *view.Member) { m.Abandoned = true },
+		"replaced":  func(m *view.Member) { m.State, m.Standing = member.Dead, member.Replaced },
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newGuarded(t, 4)

@@ -1,14 +1,15 @@
-package view
+package hearsay
 
 import (
 	"context"
 
+	"github.com/hearsay-gossip/hearsay/internal/kv"
 	"github.com/hearsay-gossip/hearsay/internal/settle"
 )
 
-// settler is a [Replica] that can wait for readers and disks at once. Real nodes are.
+// settler is a [kv.Replica] that can wait for readers and disks at once. Real nodes are.
 type settler interface {
-	Settling(goal settle.Goal) (Replica, settle.Wait)
+	Settling(goal settle.Goal) (kv.Replica, settle.Wait)
 }
 
 // Settling returns the wait for all writes that the node has made by the time of its call, and a variant of f whose

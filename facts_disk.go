@@ -1,25 +1,10 @@
-package view
+package hearsay
 
 import (
 	"context"
-	"errors"
 
 	"github.com/hearsay-gossip/hearsay/internal/core/facts"
 )
-
-// Errors of saved state.
-var (
-	// ErrNoDataDir: the node keeps nothing on disk.
-	ErrNoDataDir = errors.New("node has no data directory")
-	// ErrFactsDamaged: the shared facts of an earlier epoch are not all as they were exported.
-	ErrFactsDamaged = facts.ErrDamaged
-)
-
-// disk is the data directory of a real or simulated node.
-type disk interface {
-	// SaveWrites returns when all shared facts that the node has now are durable, or with the reason why they are not.
-	SaveWrites(ctx context.Context) error
-}
 
 // syncs reports whether a write with these terms waits for the disk.
 func (t Terms) syncs() bool { return !t.NoSync && !t.Lease }

@@ -1,4 +1,4 @@
-package view
+package observer
 
 import (
 	"cmp"
@@ -7,20 +7,20 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/view"
 )
 
 // Guard suspects a partition when many members go missing at once. A cut of the network is more
 // likely than the death of a quarter of a cluster in one moment. Without a guard each side of
 // the cut would drop the other: a hash ring would move half of its keys, and a catalogue lose
 // its services, for nothing. So members that were declared dead together are held for a while;
-// see [Member.Held]. Only members whose standing is silent are missing. A member that was once
+// see [view.Member.Held]. Only members whose standing is silent are missing. A member that was once
 // dropped, because it died alone, was abandoned or was flapping, is never held until it has returned.
-// If its death counts toward the suspicion, it is still a [Member.LastResort].
+// If its death counts toward the suspicion, it is still a [view.Member.LastResort].
 //
 // A Guard belongs to the driver of a machine, which calls [Guard.Look] when members have
 // changed, and at the time that Look has returned. The zero value of a field means its default.
 type Guard struct {
-	hinged
 
 	// Share is the percentage of members that must be missing before a partition is suspected;
 	// default [GuardShare]. At least two members must be missing in any case. If Share is negative,
@@ -36,7 +36,7 @@ type Guard struct {
 	held  map[member.NodeID]bool
 	// counted are the dead members that count toward the suspicion, whether they are held or dropped.
 	counted map[member.NodeID]bool
-	// dropped are the members that [Member.Discovered] leaves out, apart from those that have left.
+	// dropped are the members that [view.Member.Discovered] leaves out, apart from those that have left.
 	dropped map[member.NodeID]bool
 	// disputed are the dropped members that another node might hold, as of the last look.
 	disputed []member.NodeID
@@ -59,7 +59,7 @@ const (
 
 // Look examines all members. It reports whether the number of missing members, or the set of held
 // ones, has changed. next is when to call it again even if no member changes; zero means never.
-func (g *Guard) Look(now time.Time, members iter.Seq[*Member]) (changed bool, next time.Time) {
+func (g *Guard) Look(now time.Time, members iter.Seq[*view.Member]) (changed bool, next time.Time) {
 	present, absent := g.survey(members)
 	changed, next = g.decide(now, present, absent)
 	for _, a := range absent {
@@ -80,7 +80,7 @@ type absentee struct {
 
 // survey counts the members that are present, and lists the absentees. It forgets that a member was dropped once
 // the member has returned.
-func (g *Guard) survey(members iter.Seq[*Member]) (present int, absent []absentee) {
+func (g *Guard) survey(members iter.Seq[*view.Member]) (present int, absent []absentee) {
 	before := g.dropped
 	g.dropped = nil
 	for m := range members {
