@@ -20,7 +20,7 @@ var errBarred = errors.New("the members refuse this node, since it was expelled"
 // lacks returns the key that the cluster uses and this node does not have; zero if there is none. A node that reaches most
 // members is inside, unless it knows of an expulsion that has left it behind.
 func (k *Keyring) lacks() seal.KeyID {
-	id, lacked := k.node.LackedKey()
+	id, lacked := door.Inside.LackedKey(k.node)
 	if !lacked || !k.machine.trusts(id) { // the other node is behind
 		return seal.KeyID{}
 	}

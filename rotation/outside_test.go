@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -81,7 +82,7 @@ func TestAnOldRefusalDoesNotLockAMemberOut(t *testing.T) {
 		if err := c.nodes[2].SetRing(seal.RingOf(ring.Cluster(), seal.Key{9})); err != nil {
 			t.Fatal(err)
 		}
-		c.await("a refusal", func() bool { _, lacked := n.LackedKey(); return lacked })
+		c.await("a refusal", func() bool { _, lacked := door.Inside.LackedKey(n.Node); return lacked })
 		n.Look()
 		if n.isLockedOut() {
 			t.Error("one node with another key has locked a member out")

@@ -67,7 +67,7 @@ func (n *Node) HandleEvents(ctx context.Context, f func(context.Context, Event))
 	})
 }
 
-// OnUndampedEvent is [Node.OnEvent] without flap damping, as UndampedEvents of a real node.
+// OnUndampedEvent is [Node.OnEvent] without flap damping, as SelectedEvents of a real node.
 func (n *Node) OnUndampedEvent(f func(Event)) {
 	n.OnEvent(f)
 	n.onDamped = append(n.onDamped, f)

@@ -9,11 +9,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
 
-// copyAwaiter is an [Agent] that can tell before a leave whether it would abandon data.
-type copyAwaiter interface {
-	AwaitOtherCopy(ctx context.Context) (resume func(), err error)
-}
-
 // leaveCluster makes a graceful leave, which goes on even if the client disconnects. Unlike a stop, it removes the host
 // for good, and its disk with it. So without ?force, it is refused while the agent holds the only copy of some data.
 func (b *backend) leaveCluster(w http.ResponseWriter, r *http.Request) (api.LeaveReport, error) {
@@ -22,8 +17,8 @@ func (b *backend) leaveCluster(w http.ResponseWriter, r *http.Request) (api.Leav
 		return api.LeaveReport{}, err
 	}
 	lasting := context.WithoutCancel(r.Context())
-	if agent, can := b.agent.(copyAwaiter); can && !force {
-		resume, err := awaitOtherCopy(lasting, agent)
+	if !force {
+		resume, err := awaitOtherCopy(lasting, b.agent)
 		if err != nil {
 			return api.LeaveReport{}, err
 		}
@@ -39,7 +34,7 @@ func (b *backend) leaveCluster(w http.ResponseWriter, r *http.Request) (api.Leav
 	return report, err
 }
 
-func awaitOtherCopy(ctx context.Context, agent copyAwaiter) (resume func(), err error) {
+func awaitOtherCopy(ctx context.Context, agent Agent) (resume func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
 	resume, err = agent.AwaitOtherCopy(ctx)

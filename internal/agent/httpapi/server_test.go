@@ -218,6 +218,12 @@ func (f *fake) SetMeta(_ context.Context, key string, value []byte) (api.WriteRe
 
 func (f *fake) KeyUnconfirmed() bool { return false }
 
+func (f *fake) MetaByMember(string) map[member.NodeID][]byte { return nil }
+
+func (f *fake) Bootstrap(context.Context) error { return nil }
+
+func (f *fake) AwaitOtherCopy(context.Context) (resume func(), err error) { return func() {}, nil }
+
 func (f *fake) HasNewSeeds() bool { return true }
 
 func (f *fake) DeleteMeta(_ context.Context, key string) (api.WriteReport, error) {
