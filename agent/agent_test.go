@@ -27,7 +27,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
 	"github.com/hearsay-gossip/hearsay/internal/lab/tempdir"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
-	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -632,8 +631,8 @@ func TestDirectoriesThatCannotBeUsed(t *testing.T) {
 		{"ring open to others", open, "", seal.ErrKeyFileMode, "secret"},
 		{"damaged ring", damaged, "", seal.ErrKeyFile, "line 2"},
 		{"data is a file", ring, file, syscall.ENOTDIR, "data directory"},
-		{"data in use", ring, data, snapshot.ErrLocked, "in use by another process"},
-		{"data of another cluster", secret(t), data, snapshot.ErrLocked, data},
+		{"data in use", ring, data, hearsay.ErrDataLocked, "in use by another process"},
+		{"data of another cluster", secret(t), data, hearsay.ErrDataLocked, data},
 	}
 	for _, tt := range tests {
 		cfg := config("a", tt.secret)
@@ -649,7 +648,7 @@ func TestDataOfAnotherClusterIsRefused(t *testing.T) {
 	cfg.DataDir = filepath.Join(t.TempDir(), "data")
 	stop(t, start(t, cfg))
 	cfg.SecretDir = secret(t)
-	if _, err := Start(t.Context(), cfg); !errors.Is(err, snapshot.ErrIdentity) {
+	if _, err := Start(t.Context(), cfg); !errors.Is(err, hearsay.ErrDataIdentity) {
 		t.Errorf("%v, want ErrIdentity", err)
 	}
 }

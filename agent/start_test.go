@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/rotation"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -106,7 +106,7 @@ func TestADataDirectoryThatWasLostIsWholeAgainAfterItsRepair(t *testing.T) {
 		t.Fatalf("without the directory: %v; created again: %t", err, exists(cfg.DataDir))
 	}
 	must(t, os.Mkdir(cfg.DataDir, 0o700), a.disk.probe())
-	if _, err := Start(t.Context(), cfg); !errors.Is(err, snapshot.ErrLocked) || !exists(filepath.Join(cfg.DataDir, diagnosisFile)) {
+	if _, err := Start(t.Context(), cfg); !errors.Is(err, hearsay.ErrDataLocked) || !exists(filepath.Join(cfg.DataDir, diagnosisFile)) {
 		t.Errorf("a second agent: %v; or %s is missing", err, diagnosisFile)
 	}
 	stop(t, a)

@@ -2,13 +2,9 @@ package telemetry
 
 import (
 	"cmp"
-	"iter"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
 
 // servicesMax bounds the services that have series of their own. Every agent reports all of the cluster.
@@ -20,25 +16,14 @@ var (
 	serviceTotals = desc("services", "Services in the cluster, by the status of their healthiest instance.", "status")
 )
 
-var statuses = []catalog.Status{catalog.Passing, catalog.Warning, catalog.Critical}
+var statuses = []string{"passing", "warning", "critical"}
 
 // tally counts the instances of a service, in the order of statuses.
 type tally [3]int
 
 func (t tally) best() int { return slices.IndexFunc(t[:], func(n int) bool { return n > 0 }) }
 
-func talliesOf(instances iter.Seq[catalog.Instance]) map[string]map[catalog.Status]int {
-	all := make(services.Tallies)
-	for i := range instances {
-		if i.Held || !slices.Contains(statuses, i.Status) {
-			i.Status = catalog.Critical
-		}
-		all.Add(i.Service.Name, i.Status)
-	}
-	return all
-}
-
-func collectServices(all map[string]map[catalog.Status]int, p page) {
+func collectServices(all map[string]map[string]int, p page) {
 	byName := make(map[string]tally)
 	for name, counts := range all {
 		name = strings.ToValidUTF8(name, "?")
@@ -57,11 +42,11 @@ func collectServices(all map[string]map[catalog.Status]int, p page) {
 		totals[byName[name].best()]++
 		for at, status := range statuses {
 			if n < servicesMax {
-				p.add(serviceInstances, float64(byName[name][at]), name, string(status))
+				p.add(serviceInstances, float64(byName[name][at]), name, status)
 			}
 		}
 	}
 	for at, status := range statuses {
-		p.add(serviceTotals, float64(totals[at]), string(status))
+		p.add(serviceTotals, float64(totals[at]), status)
 	}
 }

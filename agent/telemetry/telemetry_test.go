@@ -19,7 +19,6 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -81,8 +80,8 @@ func source() Source {
 				{Datacenter: "us", State: api.LinkUp, RTTSeconds: 0.2}, {Datacenter: "us", State: api.LinkUp, RTTSeconds: 0.1}, {Datacenter: "ap", State: api.LinkDown},
 			}}
 		},
-		Checks: func() map[catalog.Status]int {
-			return map[catalog.Status]int{catalog.Passing: 606, catalog.Critical: 607}
+		Checks: func() map[string]int {
+			return map[string]int{"passing": 606, "critical": 607}
 		},
 		HeldInstances: func() int { return 605 },
 		Version:       "v1.2.3", Name: "a", Datacenter: "eu", Cluster: strings.Repeat("ab", 16),

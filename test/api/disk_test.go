@@ -18,7 +18,6 @@ import (
 
 	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
-	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 
@@ -196,12 +195,12 @@ func TestDataDirHasOneNodeAtATime(t *testing.T) {
 	}
 	n, err := Start(t.Context(), cfg)
 	mustSucceed(t, err)
-	if _, err := Start(t.Context(), cfg); !errors.Is(err, snapshot.ErrLocked) {
+	if _, err := Start(t.Context(), cfg); !errors.Is(err, ErrDataLocked) {
 		t.Errorf("a second node: %v", err)
 	}
 	mustSucceed(t, n.Close(), n.Close())
 	cfg.Ring = seal.DevRing("other")
-	if _, err := Start(t.Context(), cfg); !errors.Is(err, snapshot.ErrIdentity) {
+	if _, err := Start(t.Context(), cfg); !errors.Is(err, ErrDataIdentity) {
 		t.Errorf("another cluster: %v", err)
 	}
 }

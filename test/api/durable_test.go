@@ -209,7 +209,7 @@ func TestAWriteThatTheDiskRefusesIsInEffectAndSaysSo(t *testing.T) {
 			synctest.Wait()
 			before, mend := entriesOf(f), breakDisk(t, dir)
 			err := call(t.Context(), f)
-			if !errors.Is(err, ErrUnsaved) || !errors.Is(err, snapshot.ErrDegraded) || !strings.Contains(err.Error(), "in effect") || entriesOf(f) == before {
+			if !errors.Is(err, ErrUnsaved) || !errors.Is(err, ErrDiskDegraded) || !strings.Contains(err.Error(), "in effect") || entriesOf(f) == before {
 				t.Errorf("%s returns %v, and leaves %s", name, err, entriesOf(f))
 			}
 			if dot, err := f.Counter("c").Add(t.Context(), 1); dot == (Dot{}) || !errors.Is(err, ErrUnsaved) {

@@ -27,7 +27,10 @@ timing: probe timeout 1s exceeds a quarter of the probe period 0s
 timing: suspicion max -1ns is below suspicion 0s
 timing: helpers must be within 0 and 16
 timing: witnesses must be within 0 and 16
-timing: health max must be within 0 and 16`
+timing: health max must be within 0 and 16
+timing: gossip interval must be positive
+timing: fanout must be within 1 and 16
+timing: sync interval must be positive`
 	for range 20 { // repeated to detect an order that depends on map iteration
 		if err := bad.Validate(); err == nil || err.Error() != want {
 			t.Fatalf("Validate() =\n%v\nwant\n%s", err, want)

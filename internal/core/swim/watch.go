@@ -153,7 +153,7 @@ func (j *judge) endRound(now member.Time, w *watch) {
 }
 
 func (j *judge) hadTimeToRefute(now member.Time, w *watch) bool {
-	t, suspected := j.cfg.Timing.among(j.table.Live()), elapsed(now, w.target.since)
+	t, suspected := among(j.cfg.Timing, j.table.Live()), elapsed(now, w.target.since)
 	if j.corroborated(w.target) {
 		return w.public >= refuteRounds && suspected >= t.Suspicion
 	}
