@@ -86,7 +86,7 @@ func startHost(node *hearsay.Node, name string, opts settings, merge func([]vers
 	h.refresh()
 	h.methods = newMethods(h.topic())
 	h.handleMethods()
-	go h.followMembers(node.UndampedEvents(h.ctx))
+	go h.followMembers(node.SelectedEvents(h.ctx, nil))
 	go h.join()
 	go h.claimShards()
 	go h.maintain()

@@ -6,17 +6,17 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/core/catchup"
 	"github.com/hearsay-gossip/hearsay/internal/core/facts"
-	"github.com/hearsay-gossip/hearsay/internal/snapshot"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // saveDelay is how long a data directory gathers the changes for which nobody waits.
 const saveDelay = time.Second
 
-var errDiskHangs = fmt.Errorf("%w: it hangs", snapshot.ErrDegraded)
+var errDiskHangs = fmt.Errorf("%w: it hangs", hearsay.ErrDiskDegraded)
 
 // journal has the shared facts that one run of a node in a [Lab] has saved. It gets them when a data directory
 // would, so that a crash loses the same writes.

@@ -34,7 +34,7 @@ type Result struct {
 	// the goal stands for.
 	Shown, Disks, Wanted int
 	// Err says why the goal was missed; nil if it was reached with all disks that there are. It is ErrUnsaved or ErrDot
-	// of package view, ErrClosed, or the error of a context.
+	// of the root package, ErrClosed, or the error of a context.
 	Err error
 }
 
