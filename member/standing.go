@@ -3,7 +3,7 @@ package member
 import "fmt"
 
 // Standing says whether a member counts. Each node decides it in one place, from the member's [State]
-// and from what else it knows; see package internal/core/census.
+// and from what else it knows.
 type Standing uint8
 
 // The standings.
