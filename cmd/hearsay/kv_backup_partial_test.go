@@ -15,7 +15,7 @@ import (
 func TestAnIncompleteBackupFailsUnlessAFlagExcusesAllThatItLacks(t *testing.T) {
 	const (
 		content = `{"hearsay_backup":1,"entries":[]}`
-		stale   = backup.Lacks + " writes that this agent has missed"
+		stale   = backup.Lacks + " guarantee of being current"
 		etcd    = backup.LacksEtcd + ` "vault/", which are stored in etcd`
 	)
 	for _, c := range []struct {

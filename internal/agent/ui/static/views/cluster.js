@@ -143,10 +143,21 @@ function numbers(cluster, members, services) {
 	const sum = (/** @type {[string, number][]} */ counts) => counts.reduce((total, [, n]) => total + n, 0);
 	return [
 		tile("member", "members", members.length || undefined, tally([...moods].reverse(), members.map((m) => cluster.moodOf(m)))),
-		tile("service", "services", services?.length, tally(statuses, (services ?? []).map((s) => partsOf(s)[0]?.[0]))),
+		tile("service", "services", services?.length, tally(statuses, (services ?? []).map(stateOfService))),
 		tile("instance", "services", services && sum(parts), statuses.map((status) => [status, sum(parts.filter(([s]) => s === status))])),
 		tile("KV key", "facts", cluster.pulse?.info.shared_facts, []),
 	];
+}
+
+/**
+ * @param {Summary} s
+ * @returns {string} the status of its best healthy instance, or else that of its worst instance
+ */
+function stateOfService(s) {
+	if (s.passing > 0) {
+		return "passing";
+	}
+	return s.warning > 0 ? "warning" : partsOf(s)[0]?.[0];
 }
 
 /**
