@@ -1,0 +1,142 @@
+package shard_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/shard"
+)
+
+// fleet is a cluster in which each node has a map open for as long as its program runs.
+type fleet struct {
+	*hearsaytest.Cluster
+	t *testing.T
+
+	mu        sync.Mutex
+	maps      map[int]*shard.Map[string] // of the latest run of each node
+	all       []*shard.Map[string]       // of all runs
+	closeErrs []error                    // of graceful stops
+}
+
+func newFleet(t *testing.T, cluster hearsaytest.Options, options func(i int) shard.Options[string]) *fleet {
+	f := &fleet{t: t, maps: map[int]*shard.Map[string]{}}
+	also := cluster.Program
+	cluster.Program = func(ctx context.Context, i int, node *hearsay.Node) {
+		if also != nil {
+			also(ctx, i, node)
+		}
+		m, err := shard.Open(ctx, node, "m", options(i))
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		f.mu.Lock()
+		f.maps[i], f.all = m, append(f.all, m)
+		f.mu.Unlock()
+		<-ctx.Done()
+		crashed := hasStopped(node)
+		limit, cancel := context.WithTimeout(context.Background(), 25*time.Second)
+		defer cancel()
+		if err := m.Close(limit); err != nil && !crashed {
+			f.mu.Lock()
+			f.closeErrs = append(f.closeErrs, err)
+			f.mu.Unlock()
+		}
+	}
+	f.Cluster = hearsaytest.New(t, cluster)
+	return f
+}
+
+func hasStopped(node *hearsay.Node) bool {
+	select {
+	case <-node.Done():
+		return true
+	default:
+		return false
+	}
+}
+
+func (f *fleet) at(i int) *shard.Map[string] {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.maps[i]
+}
+
+// total adds a number up over all runs.
+func (f *fleet) total(of func(shard.Stats) uint64) (sum uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, m := range f.all {
+		sum += of(m.Stats())
+	}
+	return sum
+}
+
+func (f *fleet) lost() uint64   { return f.total(func(s shard.Stats) uint64 { return s.Lost }) }
+func (f *fleet) merges() uint64 { return f.total(func(s shard.Stats) uint64 { return s.Merges }) }
+
+// settle waits until each running node lists exactly the running ones as alive, and the map has settled.
+func (f *fleet) settle() {
+	f.t.Helper()
+	for waited := time.Duration(0); !f.isSettled(); waited += 50 * time.Millisecond {
+		if waited > 5*time.Minute {
+			for _, i := range f.Running() {
+				f.t.Logf("n%d lists %d members as alive, and has %+v", i, f.Node(i).Stats().Alive, f.at(i).Stats())
+			}
+			f.t.Fatal("the map does not settle")
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+func (f *fleet) isSettled() bool {
+	running := f.Running()
+	epochs := map[member.NodeID]uint64{}
+	for _, i := range running {
+		epochs[f.Node(i).Self().ID] = f.Node(i).Self().Epoch
+	}
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	for _, i := range running {
+		alive := 0
+		for _, m := range f.Node(i).Members() {
+			if m.State == member.Alive {
+				alive++
+				if epochs[m.ID] != m.Epoch {
+					return false
+				}
+			}
+		}
+		if alive != len(running) || f.at(i).Stats().Moving > 0 || f.at(i).WaitSettled(ended) != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// homes returns the nodes that have a key in a settled map, with the owner first.
+func (f *fleet) homes(key string) (nodes []int) {
+	running := f.Running()
+	for _, id := range f.at(running[0]).Locate(key) {
+		nodes = append(nodes, running[slices.IndexFunc(running, func(i int) bool { return f.Node(i).Self().ID == id })])
+	}
+	return nodes
+}
+
+// union merges two sets of words.
+func union(a, b string) string {
+	words := strings.Fields(a + " " + b)
+	slices.Sort(words)
+	return strings.Join(slices.Compact(words), " ")
+}
+
+func adding(word string) func(string, bool) (string, error) {
+	return func(words string, _ bool) (string, error) { return words + " " + word, nil }
+}

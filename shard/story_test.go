@@ -1,0 +1,385 @@
+package shard_test
+
+import (
+	"context"
+	"crypto/sha256"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/shard"
+)
+
+var (
+	stories   = flag.Int("stories", 8, "how many random stories TestStories runs")
+	firstSeed = flag.Uint64("first-seed", 1, "the random seed of the first story")
+)
+
+// TestStories takes maps through random faults while clients call them, and checks the guarantees from outside. Stories with an odd
+// seed stay within the conditions of linearizability, and the others add partitions and heavy loss. The seed fixes the faults, but
+// not the scheduling of goroutines, so repeat a failing story with -count.
+//
+//	go test ./shard -run Stories -stories 2000 -first-seed 1000
+func TestStories(t *testing.T) {
+	linearizable := 0
+	for n := range uint64(*stories) {
+		seed := *firstSeed + n
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			var s *story
+			synctest.Test(t, func(t *testing.T) {
+				s = newStory(t, seed)
+				s.play()
+			})
+			if s.check(t) {
+				linearizable++
+			}
+		})
+	}
+	t.Logf("%d of %d stories were checked for linearizability", linearizable, *stories)
+}
+
+const (
+	faultsPerStory = 5
+	clients        = 5
+	idleKeys       = 24
+)
+
+type story struct {
+	*fleet
+	history
+	random  *rand.Rand
+	wild    bool
+	latency time.Duration
+
+	stopping  sync.WaitGroup
+	bursts    [clients]chan struct{} // each makes a client call without pauses for a while
+	ended     sync.Map               // the lives that have crashed or begun to stop
+	crashed   sync.Map
+	suspected atomic.Bool // a running member was suspected
+}
+
+// life is one run of a node.
+type life struct {
+	id    member.NodeID
+	epoch uint64
+}
+
+func lifeOf(m hearsay.Member) life { return life{m.ID, m.Epoch} }
+
+func newStory(t *testing.T, seed uint64) *story {
+	random := rand.New(rand.NewPCG(seed, 0))
+	s := &story{random: random, wild: seed%2 == 0, latency: time.Duration(1+random.IntN(5)) * time.Millisecond}
+	zones, keepsID, copies, mixed := 1+random.IntN(3), random.IntN(2) == 0, 2+random.IntN(2), random.IntN(3) == 0
+	s.fleet = newFleet(t, hearsaytest.Options{
+		Nodes: 3 + random.IntN(3), Seed: seed, Latency: s.latency,
+		Config: func(i int, cfg *hearsay.Config) {
+			cfg.Zone = fmt.Sprint("z", i%zones)
+			if keepsID {
+				cfg.Identity = seal.IdentityFromSeed(sha256.Sum256(fmt.Append(nil, seed, "/", i)))
+			}
+		},
+		Program: func(_ context.Context, _ int, node *hearsay.Node) { go s.watch(node) },
+	}, func(i int) shard.Options[string] {
+		opts := shard.Options[string]{Merge: union, Copies: copies}
+		if mixed {
+			opts.Copies = 2 + i%3
+		}
+		return shard.WithShards(opts, 6)
+	})
+	return s
+}
+
+// watch notes if the node doubts a member that has not crashed.
+func (s *story) watch(node *hearsay.Node) {
+	for e := range node.UndampedEvents(context.Background()) {
+		doubted := e.Member.State == member.Suspect || e.Member.State == member.Dead
+		if _, crashed := s.crashed.Load(lifeOf(e.Member)); doubted && !crashed {
+			s.suspected.Store(true)
+		}
+	}
+}
+
+func (s *story) play() {
+	for k := range idleKeys { // the members have only just opened the map
+		s.do(s.pick(), call{kind: put, key: fmt.Sprint("idle", k), word: "idle"})
+	}
+	s.settle()
+	ctx, stop := context.WithCancel(context.Background())
+	var calling sync.WaitGroup
+	defer calling.Wait()
+	defer stop()
+	for c := range clients {
+		s.bursts[c] = make(chan struct{}, 1)
+		random := rand.New(rand.NewPCG(s.random.Uint64(), 0))
+		calling.Go(func() { s.runClient(ctx, c, random) })
+	}
+	for range faultsPerStory {
+		s.fault()
+	}
+	s.calm()
+	stop()
+	calling.Wait()
+	s.settle()
+	s.readAll()
+	s.checkCopies()
+	s.lostShards, s.mergedReads = s.lost(), s.merges()
+}
+
+func (s *story) pick() int {
+	running := s.Running()
+	return running[s.random.IntN(len(running))]
+}
+
+// pause sleeps for up to some one-way delays.
+func (s *story) pause(delays int) {
+	time.Sleep(time.Duration(s.random.Int64N(int64(delays) * int64(s.latency))))
+}
+
+// burst makes the clients busy, so that the next event meets calls in flight.
+func (s *story) burst() {
+	for _, c := range s.bursts {
+		select {
+		case c <- struct{}{}:
+		default:
+		}
+	}
+	s.pause(12)
+}
+
+// calm ends all faults, and waits until the map has settled with at least three members.
+func (s *story) calm() {
+	s.Heal()
+	s.SetLoss(0)
+	s.stopping.Wait()
+	for len(s.Running()) < 3 {
+		s.Add()
+	}
+	s.settle()
+}
+
+func (s *story) fault() {
+	kinds := 7
+	if s.wild {
+		kinds = 13
+	}
+	switch kind := s.random.IntN(kinds); kind {
+	case 0, 1:
+		s.calm()
+		s.burst()
+		s.crash(s.pick())
+	case 2: // a crash while keys move
+		s.calm()
+		victim, other := s.pick(), s.pick()
+		s.burst()
+		if victim == other {
+			s.t.Logf("add n%d", s.Add())
+		} else {
+			s.stop(other)
+		}
+		s.pause(30)
+		s.crash(victim)
+	case 3:
+		s.stopping.Wait()
+		s.burst()
+		if len(s.Running()) >= 3 {
+			i := s.pick()
+			s.stop(i)
+			s.stopping.Wait()
+			s.burst()
+			s.t.Logf("start n%d", i)
+			s.Start(i)
+		}
+	case 4:
+		s.burst()
+		for n := 1 + s.random.IntN(2); n > 0 && len(s.Running()) < 7; n-- {
+			s.t.Logf("add n%d", s.Add())
+		}
+	case 5:
+		s.calm()
+		s.burst()
+		running := s.shuffled()
+		for _, i := range running[:1+s.random.IntN(len(running)-2)] {
+			s.stop(i)
+			s.pause(6)
+		}
+	case 6:
+		slow := s.pick()
+		s.t.Logf("slow n%d", slow)
+		s.SetLatency(s.latency)
+		s.SetLatency(10*s.latency, slow)
+		s.SetLoss(0.02)
+	case 7:
+		lossy := s.pick()
+		s.t.Logf("lossy n%d", lossy)
+		s.SetLoss(0.6, lossy)
+		time.Sleep(time.Duration(s.random.IntN(6000)) * time.Millisecond)
+	case 8:
+		frozen := s.pick()
+		s.t.Logf("very slow n%d", frozen)
+		s.burst()
+		s.SetLatency(3*time.Second, frozen)
+		time.Sleep(time.Duration(s.random.IntN(8000)) * time.Millisecond)
+		s.SetLatency(s.latency)
+	default:
+		s.stopping.Wait()
+		running := s.shuffled()
+		side := running[:1+s.random.IntN(max(1, len(running)/2))]
+		s.t.Logf("partition %v", side)
+		s.burst()
+		s.Partition(side)
+		time.Sleep(time.Duration(s.random.IntN(20_000)) * time.Millisecond)
+	}
+	s.pause(40)
+}
+
+func (s *story) shuffled() []int {
+	running := s.Running()
+	s.random.Shuffle(len(running), func(a, b int) { running[a], running[b] = running[b], running[a] })
+	return running
+}
+
+func (s *story) stop(i int) {
+	s.t.Logf("stop n%d", i)
+	s.ended.Store(lifeOf(s.Node(i).Self()), true)
+	s.stopping.Go(func() { _ = s.Stop(i) }) // a goodbye may fail during a fault
+}
+
+// crash kills a node. Its host either refuses connections or falls silent, or the node is back at once.
+func (s *story) crash(i int) {
+	how := s.random.IntN(3)
+	s.t.Logf("crash n%d, %s", i, []string{"refusing", "silent", "and start"}[how])
+	s.ended.Store(lifeOf(s.Node(i).Self()), true)
+	s.crashed.Store(lifeOf(s.Node(i).Self()), true)
+	if how == 1 {
+		s.Partition([]int{i})
+	}
+	s.Crash(i)
+	if how == 2 {
+		s.pause(20)
+		s.Start(i)
+	}
+}
+
+func (s *story) runClient(ctx context.Context, c int, random *rand.Rand) {
+	for n, busy := 0, 0; ctx.Err() == nil; n++ {
+		if busy--; busy < 0 {
+			select {
+			case <-s.bursts[c]:
+				busy = 10
+			case <-time.After(time.Duration(random.IntN(3000)) * time.Millisecond):
+			case <-ctx.Done():
+				return
+			}
+		}
+		next := call{kind: kind(random.IntN(4)), key: fmt.Sprint("mixed", random.IntN(2)), word: fmt.Sprintf("%d.%d", c, n)}
+		switch random.IntN(10) {
+		case 0, 1, 2, 3:
+			next.kind, next.key = update, fmt.Sprint("set", random.IntN(3))
+		case 4:
+			next.kind, next.key = put, "once"+next.word
+		case 5:
+			next.kind, next.key = get, fmt.Sprint("idle", random.IntN(idleKeys))
+			if random.IntN(3) == 0 {
+				next.kind = remove
+			}
+		}
+		if running := s.Running(); len(running) > 0 {
+			s.do(running[random.IntN(len(running))], next)
+		}
+	}
+}
+
+// do makes a call at a node, and records it.
+func (s *story) do(i int, c call) {
+	node, m := s.Node(i), s.at(i)
+	if m == nil {
+		return
+	}
+	limit := 50 * time.Second
+	if s.wild {
+		limit = 4 * time.Second
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	s.record(c, func() (r result) {
+		switch c.kind {
+		case get:
+			r.value, _, r.err = m.Get(ctx, c.key)
+		case put:
+			r.err = m.Put(ctx, c.key, c.word)
+		case update:
+			r.value, r.err = m.Update(ctx, c.key, adding(c.word))
+		case remove:
+			r.err = m.Delete(ctx, c.key)
+		}
+		_, r.callerEnded = s.ended.Load(lifeOf(node.Self()))
+		return r
+	})
+}
+
+// readAll reads every key that was used, at the end of the story.
+func (s *story) readAll() {
+	s.final = map[string]string{}
+	for _, key := range s.keys() {
+		value, _, err := s.at(s.pick()).Get(context.Background(), key)
+		if err != nil {
+			s.t.Errorf("%s in a settled map: %v", key, err)
+		}
+		s.record(call{kind: get, key: key}, func() result { return result{value: value, err: err} })
+		s.final[key] = value
+	}
+}
+
+// checkCopies checks that each key is listed once, and that the members have just the copies that they should have.
+func (s *story) checkCopies() {
+	var listed, existing []string
+	want, have := 0, 0
+	for _, i := range s.Running() {
+		have += s.at(i).Stats().Keys
+		for key := range s.at(i).Keys() {
+			listed = append(listed, key)
+			want += len(s.at(i).Locate(key))
+		}
+	}
+	for key, value := range s.final {
+		if value != "" {
+			existing = append(existing, key)
+		}
+	}
+	slices.Sort(listed)
+	slices.Sort(existing)
+	if !slices.Equal(listed, existing) {
+		s.t.Errorf("the members list %v, want %v", listed, existing)
+	}
+	if have != want || want < 2*len(existing) {
+		s.t.Errorf("%d keys have %d copies, want %d", len(existing), have, want)
+	}
+}
+
+// check judges the history, and reports whether it had to be linearizable.
+func (s *story) check(t *testing.T) (linearizable bool) {
+	if s == nil || s.final == nil {
+		return false
+	}
+	linearizable = !s.wild && !s.suspected.Load()
+	if linearizable {
+		s.checkLinearizable(t)
+		if len(s.closeErrs) > 0 || s.lostShards > 0 || s.mergedReads > 0 {
+			t.Errorf("%d shards lost and %d reads merged, and Close returned %v", s.lostShards, s.mergedReads, s.closeErrs)
+		}
+	}
+	if len(s.closeErrs) == 0 { // otherwise the loss of writes was reported
+		s.checkNothingDropped(t)
+	}
+	return linearizable
+}
