@@ -15,25 +15,25 @@ const callTimeout = time.Minute
 
 var errConflict = errors.New("the key has changed")
 
-// lane numbers writes that follow one another. A shard therefore needs only one receipt for each lane to recognize any
-// retry, and a member has as many lanes as it has had concurrent writes.
+// lane numbers writes to one shard that follow one another. The shard therefore needs only one receipt for each lane to recognize any
+// retry. A member has as many lanes for a shard as it has had concurrent writes to it.
 type lane struct{ id, seq uint64 }
 
-func (h *host) takeLane() *lane {
+func (h *host) takeLane(s *shard) *lane {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(h.lanes) == 0 {
+	if len(s.lanes) == 0 {
 		return &lane{id: randomID()}
 	}
-	l := h.lanes[len(h.lanes)-1]
-	h.lanes = h.lanes[:len(h.lanes)-1]
+	l := s.lanes[len(s.lanes)-1]
+	s.lanes = s.lanes[:len(s.lanes)-1]
 	return l
 }
 
-func (h *host) returnLane(l *lane) {
+func (h *host) returnLane(s *shard, l *lane) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.lanes = append(h.lanes, l)
+	s.lanes = append(s.lanes, l)
 }
 
 // call has the owner of a key execute a request, and retries until an owner answers. With an error, it also reports whether
@@ -42,13 +42,13 @@ func (h *host) call(ctx context.Context, q request) (_ response, uncertain bool,
 	if len(q.key) > KeyMax || len(q.value) > ValueMax {
 		return response{}, false, fmt.Errorf("%w: %d and %d bytes, want at most %d and %d", ErrTooLarge, len(q.key), len(q.value), KeyMax, ValueMax)
 	}
+	s, deadline := h.shardOf(q.key), time.Now().Add(callTimeout)
 	if q.op != opGet {
-		l := h.takeLane()
-		defer h.returnLane(l)
+		l := h.takeLane(s)
+		defer h.returnLane(s, l)
 		l.seq++
 		q.lane, q.seq = l.id, l.seq
 	}
-	s, deadline := h.shardOf(q.key), time.Now().Add(callTimeout)
 	var pause backoff
 	for {
 		left := time.Until(deadline)
@@ -85,8 +85,6 @@ func (h *host) attempt(ctx context.Context, owner *peer, q request, timeout time
 	switch {
 	case err == nil:
 		return r
-	case errors.Is(err, hearsay.ErrSize):
-		return response{status: statusTooLarge}
 	case isAny(err, errRunOver, hearsay.ErrNoHandler, hearsay.ErrHandlerBusy, hearsay.ErrUnknownMember, hearsay.ErrLeft):
 		return response{status: statusMoved}
 	}

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -17,6 +18,8 @@ type claim struct {
 type promises struct {
 	Shards   []promise
 	Bereaved bool
+
+	answered bool // set by the claimant; without an answer, all claims count as refused
 }
 
 // promise answers one claim. If the claim is refused, only Term is set.
@@ -31,6 +34,8 @@ type promise struct {
 // promisedWriters bounds the entries of the vectors in one answer, so that it stays below the node's limit of 1 MiB. Further claims are
 // refused, and succeed in a later round.
 const promisedWriters = 16_000
+
+var errDisputed = errors.New("it expects another owner, since its member list differs")
 
 // claimShards claims the shards that this member should own and does not serve, until the map is closed.
 func (h *host) claimShards() {
@@ -79,7 +84,8 @@ func (h *host) finishRound(r round) bool {
 	for i, p := range r.peers {
 		asking.Go(func() {
 			answer, err := send(p.ctx, h, p, h.methods.claim, r.claims)
-			if err != nil || len(answer.Shards) != len(r.claims) {
+			answer.answered = err == nil && len(answer.Shards) == len(r.claims)
+			if !answer.answered {
 				answer = promises{Shards: make([]promise, len(r.claims))}
 			}
 			r.answers[i] = answer
@@ -114,8 +120,11 @@ func (h *host) finishRound(r round) bool {
 func (h *host) notePromises(r round, i int) (granted bool) {
 	s := h.shards[r.claims[i].Shard]
 	granted = true
-	for _, answer := range r.answers {
+	for k, answer := range r.answers {
 		p := answer.Shards[i]
+		if !p.Granted && answer.answered {
+			h.obstacle = obstacle{r.peers[k].id, errDisputed}
+		}
 		granted = granted && p.Granted
 		h.bereaved = h.bereaved || answer.Bereaved
 		if s.promised.before(p.Term) {

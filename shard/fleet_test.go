@@ -70,7 +70,7 @@ func (f *fleet) at(i int) *shard.Map[string] {
 }
 
 // total adds a number up over all runs.
-func (f *fleet) total(of func(shard.Stats) uint64) (sum uint64) {
+func (f *fleet) total(of func(hearsay.ShardStats) uint64) (sum uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, m := range f.all {
@@ -79,8 +79,10 @@ func (f *fleet) total(of func(shard.Stats) uint64) (sum uint64) {
 	return sum
 }
 
-func (f *fleet) lost() uint64   { return f.total(func(s shard.Stats) uint64 { return s.Lost }) }
-func (f *fleet) merges() uint64 { return f.total(func(s shard.Stats) uint64 { return s.Merges }) }
+func (f *fleet) lost() uint64 { return f.total(func(s hearsay.ShardStats) uint64 { return s.Lost }) }
+func (f *fleet) merges() uint64 {
+	return f.total(func(s hearsay.ShardStats) uint64 { return s.Merges })
+}
 
 // settle waits until each running node lists exactly the running ones as alive, and the map has settled.
 func (f *fleet) settle() {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/ring"
 )
@@ -46,8 +47,8 @@ type host struct {
 	layout    *layout
 	bereaved  bool  // some member has gone that may have had keys
 	bytes     int64 // of all shards
-	lanes     []*lane
 	snapshots map[uint64]*snapshot
+	obstacle  obstacle
 	lost      uint64
 	merges    uint64
 }
@@ -87,6 +88,7 @@ func startHost(node *hearsay.Node, name string, opts settings, merge func([]vers
 	h.methods = newMethods(h.topic())
 	h.handleMethods()
 	go h.followMembers(node.SelectedEvents(h.ctx, nil))
+	door.CountShard(ctx, node, h.stats)
 	go h.join()
 	go h.claimShards()
 	go h.maintain()

@@ -1,6 +1,9 @@
 package shard
 
-import "github.com/hearsay-gossip/hearsay/member"
+import (
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/member"
+)
 
 func (h *host) ownedKeys(s *shard) (keys []string) {
 	h.mu.Lock()
@@ -27,10 +30,10 @@ func (h *host) locate(key string) (ids []member.NodeID) {
 	return ids
 }
 
-func (h *host) stats() Stats {
+func (h *host) stats() hearsay.ShardStats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	stats := Stats{Bytes: h.bytes, MaxBytes: h.opts.bytesMax, Lost: h.lost, Merges: h.merges}
+	stats := hearsay.ShardStats{Name: h.name, Bytes: h.bytes, MaxBytes: h.opts.bytesMax, Lost: h.lost, Merges: h.merges}
 	for _, s := range h.shards {
 		stats.Keys += len(s.records)
 		if !s.isSettled() {

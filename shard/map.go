@@ -25,11 +25,16 @@ type Map[V any] struct {
 // ctx does not limit the life of the map. The member takes its share of the keys when the node is ready; see
 // [Map.WaitSettled]. Its zone is the one that the node has now.
 //
-// The map uses the metadata key "shard/NAME", and topics that begin with it. A node can have each name open only once.
+// The map uses the metadata key "shard/NAME", and topics that begin with it. A node can have each name open only once,
+// and needs a MaxMessageSize of at least 512 KiB.
 // Errors: [ErrOptions], [ErrClosed], and that of the context.
 func Open[V any](ctx context.Context, node *hearsay.Node, name string, opts Options[V]) (*Map[V], error) {
 	if err := errors.Join(opts.validate(name), ctx.Err()); err != nil {
 		return nil, err
+	}
+	// The node checks the size before it looks for the receiver, so this sends nothing.
+	if errors.Is(node.Send(ctx, member.NodeID{}, name, make([]byte, messageMax)), hearsay.ErrSize) {
+		return nil, fmt.Errorf("%w: the node's MaxMessageSize is below %d", ErrOptions, messageMax)
 	}
 	m := &Map[V]{codec: opts.Codec, merge: opts.Merge}
 	if m.codec == nil {
@@ -66,6 +71,8 @@ func (m *Map[V]) Delete(ctx context.Context, key string) error {
 
 // Update replaces the value of a key with the result of f, and returns the new value. If another write comes between the read and
 // the write, f runs again with the newer value, so it should have no side effects. It runs in the caller's goroutine.
+// If the key's owner is suspected during the call, both it and its successor may apply f. Merge then finds the effect in both of its values, so
+// prefer a Merge for which that is harmless, such as a maximum or a union.
 //
 // If f fails, Update writes nothing, and its error wraps that of f. The other errors are those of [Map.Get] and [Map.Put].
 func (m *Map[V]) Update(ctx context.Context, key string, f func(value V, found bool) (V, error)) (V, error) {
@@ -123,21 +130,8 @@ func (m *Map[V]) Keys() iter.Seq[string] {
 // is empty while this member knows no owner.
 func (m *Map[V]) Locate(key string) []member.NodeID { return m.host.locate(key) }
 
-// Stats returns the present numbers of this member.
-func (m *Map[V]) Stats() Stats { return m.host.stats() }
-
-// Stats describe one member's part of a map.
-type Stats struct {
-	Keys     int   // gauge: keys of which this member has a copy
-	Bytes    int64 // gauge: the memory for these copies, as it counts towards MaxBytes
-	MaxBytes int64
-	// Moving is a gauge: how many of the 256 shards this member does not know to have an owner and all their copies.
-	Moving int
-	// Unavailable is a gauge: shards that this member owns, and of which no reachable member has a complete copy.
-	Unavailable int
-	Lost        uint64 // shards that this member has started anew, because all their copies were gone
-	Merges      uint64 // reads that have merged concurrent values
-}
+// Stats returns the present numbers of this member. They are also part of the node's Stats, and so of its metrics.
+func (m *Map[V]) Stats() hearsay.ShardStats { return m.host.stats() }
 
 // read returns the value of a key and its version, which is empty if the key is missing.
 func (m *Map[V]) read(ctx context.Context, key string) (value V, version string, err error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -87,6 +88,7 @@ func TestRollingRestartKeepsAllCopiesInDifferentZones(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, hearsaytest.Options{Nodes: 5, Config: func(i int, cfg *hearsay.Config) { cfg.Zone = fmt.Sprint(i % 3) }},
 			func(int) shard.Options[string] { return shard.Options[string]{Merge: union} })
+		f.settle()
 		f.fill(100, "v")
 		for _, i := range f.Running() {
 			if err := errors.Join(f.Restart(i), f.at(i).WaitSettled(t.Context())); err != nil {
@@ -237,6 +239,77 @@ func TestWriteWaitsForASecondMember(t *testing.T) {
 		defer cancel()
 		_, _, err := f.at(owner).Get(ctx, "k") // a crash would undo the value
 		wantError(t, err, context.DeadlineExceeded, false)
+	})
+}
+
+func TestWriteWaitsForAnotherZone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, hearsaytest.Options{Nodes: 3, Config: func(i int, cfg *hearsay.Config) { cfg.Zone = fmt.Sprint(i / 2) }},
+			func(int) shard.Options[string] { return shard.WithShards(shard.Options[string]{Merge: union}, 8) })
+		f.settle()
+		f.SetLatency(50*time.Millisecond, 2)
+		for k := range 20 {
+			f.put(0, fmt.Sprint(k), "v")
+			if n := f.at(2).Stats().Keys; n != k+1 {
+				t.Fatalf("the other zone has %d of %d acknowledged keys", n, k+1)
+			}
+		}
+	})
+}
+
+func TestLossIsCountedByAMemberThatStartsLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 3})
+		for i := range 2 {
+			m, err := shard.Open(t.Context(), c.Node(i), "m", shard.WithShards(shard.Options[int]{Merge: shard.Later[int]}, 8))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := m.WaitSettled(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if shards := c.Node(i).Stats().Shards; len(shards) != 1 || shards[0].Name != "m" || shards[0].Lost != uint64(8*i) {
+				t.Errorf("n%d has %+v", i, shards)
+			}
+			time.Sleep(10 * time.Second)
+			c.Crash(i)
+			time.Sleep(time.Minute)
+		}
+	})
+}
+
+func TestMemberWarnsIfItCannotSettle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		c := hearsaytest.New(t, hearsaytest.Options{Config: func(_ int, cfg *hearsay.Config) {
+			cfg.Seeds, cfg.Logger = []string{"192.0.2.1:7946"}, slog.New(slog.NewTextHandler(&log, nil))
+		}})
+		m, err := shard.Open(t.Context(), c.Node(c.Add()), "m", shard.Options[int]{Merge: shard.Later[int]})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		wantError(t, m.WaitSettled(ctx), context.DeadlineExceeded, false)
+		wantError(t, m.Put(t.Context(), "k", 1), shard.ErrUnavailable, false)
+		if err := m.Close(t.Context()); err != nil {
+			t.Error(err)
+		}
+		if shards := c.Node(0).Stats().Shards; len(shards) > 0 {
+			t.Errorf("the node still counts %+v", shards)
+		}
+		c.Crash(0)
+		if !strings.Contains(log.String(), "map does not settle") {
+			t.Errorf("the log is:\n%s", &log)
+		}
+	})
+}
+
+func TestOpenRefusesANodeWithSmallMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 1, Config: func(_ int, cfg *hearsay.Config) { cfg.MaxMessageSize = shard.ValueMax }})
+		_, err := shard.Open(t.Context(), c.Node(0), "m", shard.Options[int]{Merge: shard.Later[int]})
+		wantError(t, err, shard.ErrOptions, false)
 	})
 }
 

@@ -36,6 +36,8 @@ const (
 	// messageBytes is the size at which a request takes no further changes or vectors. The node lets messages of up to 32 KiB
 	// pass larger ones.
 	messageBytes = 24 << 10
+	// messageMax has room for a batch that ends with the largest value.
+	messageMax = 2 * ValueMax
 	// requestTimeout only has to end requests that hang. Those to a member that fails end when it is suspected.
 	requestTimeout = time.Minute
 	// callsMax is how many calls an owner serves at once. They mostly wait for followers, and share the round trips.
@@ -114,6 +116,10 @@ func ask[In, Out any](ctx context.Context, h *host, p *peer, m typed.Method[In, 
 	out, err := m.Call(ctx, h.node, p.id, in)
 	if isAny(err, errRunOver, hearsay.ErrNoHandler) { // a run has its handlers before anybody knows of it
 		h.noteClosed(p)
+	} else if err != nil && !errors.Is(err, context.Canceled) {
+		h.mu.Lock()
+		h.obstacle = obstacle{p.id, err}
+		h.mu.Unlock()
 	}
 	return out, err
 }

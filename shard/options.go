@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"time"
+	"unicode/utf8"
 
 	"github.com/hearsay-gossip/hearsay/typed"
 )
@@ -35,7 +36,7 @@ var (
 	ErrUnavailable = errors.New("key is unavailable")
 	// ErrFull means that a member that would store the value has reached its [Options.MaxBytes].
 	ErrFull = errors.New("a member is full")
-	// ErrTooLarge means that a key exceeds [KeyMax], or a value exceeds [ValueMax] or the node's MaxMessageSize.
+	// ErrTooLarge means that a key exceeds [KeyMax], or a value exceeds [ValueMax].
 	ErrTooLarge = errors.New("key or value is too large")
 	// ErrClosed means that the map or its node is closed.
 	ErrClosed = errors.New("map is closed")
@@ -69,8 +70,8 @@ func Later[V any](_, later V) V { return later }
 
 func (o Options[V]) validate(name string) error {
 	var errs []error
-	if name == "" || len(name) > nameMax {
-		errs = append(errs, fmt.Errorf("%w: a name of %d bytes, want 1 to %d", ErrOptions, len(name), nameMax))
+	if name == "" || len(name) > nameMax || !utf8.ValidString(name) {
+		errs = append(errs, fmt.Errorf("%w: name %q, want 1 to %d bytes of UTF-8", ErrOptions, name, nameMax))
 	}
 	if o.Merge == nil {
 		errs = append(errs, fmt.Errorf("%w: Merge is required; shard.Later keeps the later value", ErrOptions))

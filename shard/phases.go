@@ -35,7 +35,7 @@ func (h *host) join() {
 		return h.allTold()
 	})
 	if !established { // metadata may not have arrived yet from others that are opening the map
-		inParallel(h.node.AvailableMembers()[1:], strangersAtOnce, h.greetStranger)
+		inParallel(h.node.AvailableMembers(), strangersAtOnce, h.greetStranger)
 		h.await(h.ctx, h.allTold)
 	}
 	h.enter(copying)
@@ -49,7 +49,7 @@ func (h *host) join() {
 // greetStranger finds out whether a member has the map open, for as long as that member is alive.
 func (h *host) greetStranger(m hearsay.Member) {
 	var pause backoff
-	for listed := true; listed && m.State == member.Alive && h.ctx.Err() == nil; m, listed = h.node.LookupID(m.ID) {
+	for listed := !m.Self; listed && m.State == member.Alive && h.ctx.Err() == nil; m, listed = h.node.LookupID(m.ID) {
 		h.mu.Lock()
 		l := letter[struct{}]{From: h.self}
 		h.mu.Unlock()
@@ -75,7 +75,11 @@ func (h *host) enter(next phase) {
 	h.self.Revision++
 	h.refresh()
 	h.mu.Unlock()
+	h.publish()
+}
 
+// publish puts this member's card into the node's metadata.
+func (h *host) publish() {
 	h.publishing <- struct{}{} // so that an older card cannot overwrite a newer one
 	defer func() { <-h.publishing }()
 	h.mu.Lock()

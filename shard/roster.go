@@ -53,6 +53,8 @@ type peer struct {
 	ctx  context.Context // ends when the member is no longer reachable
 	drop context.CancelFunc
 
+	otherZone bool
+
 	told  card          // the last card of this member that it has got
 	due   []*follower   // its followers that have changes to send
 	wake  chan struct{} // signals that due has grown
@@ -158,6 +160,11 @@ func (h *host) presenceOf(c heardCard) presence {
 
 // refresh derives the peers and the layout from the cards and the node's member list. The caller holds mu.
 func (h *host) refresh() {
+	if epoch := h.node.Self().Epoch; epoch != h.self.Epoch { // the node has had to outrank an earlier run
+		h.self.Epoch = epoch
+		h.notify()
+		go h.publish()
+	}
 	present := map[uint64]card{}
 	missing := 0
 	for id, c := range h.cards {
@@ -169,6 +176,7 @@ func (h *host) refresh() {
 		case forgotten:
 			delete(h.cards, id)
 		case dropped:
+			h.bereaved = h.bereaved || (copying <= c.Phase && c.Phase < gone)
 		}
 	}
 	changed := false
@@ -196,7 +204,7 @@ func (h *host) refresh() {
 }
 
 func (h *host) addPeer(c card) {
-	p := &peer{id: c.ID, run: c.Run, wake: make(chan struct{}, 1), slots: make(chan struct{}, copiesAtOnce/2)}
+	p := &peer{id: c.ID, run: c.Run, otherZone: c.Zone != h.self.Zone, wake: make(chan struct{}, 1), slots: make(chan struct{}, copiesAtOnce/2)}
 	p.ctx, p.drop = context.WithCancel(h.ctx)
 	h.peers[c.Run] = p
 	go h.converse(p)

@@ -24,6 +24,8 @@ type shard struct {
 	lead      *lead // set while this member serves the shard, in the promised term
 	following bool  // the copy is a state that the owner has had in the promised term
 
+	lanes []*lane // of this member's writes, while they are not in use
+
 	confirmed bool   // the owner has answered the last report; see [host.sendReport]
 	edition   uint64 // counts the events that make an answer to a report obsolete
 }
@@ -40,9 +42,12 @@ type waiter struct {
 	secure chan bool
 }
 
-// isSecure reports whether the owner's changes up to number n are at a second member, or need not be.
+// isSecure reports whether the owner's changes up to number n are at a second member, or need not be. If a follower in
+// another zone is current, only such a follower counts, so that the loss of a zone loses no acknowledged write.
 func (l *lead) isSecure(n uint64) bool {
-	return len(l.followers) == 0 || slices.ContainsFunc(l.followers, func(f *follower) bool { return f.has(n) })
+	spansZones := slices.ContainsFunc(l.followers, func(f *follower) bool { return f.peer.otherZone && f.state == current })
+	counts := func(f *follower) bool { return f.has(n) && (f.peer.otherZone || !spansZones) }
+	return len(l.followers) == 0 || slices.ContainsFunc(l.followers, counts)
 }
 
 // allHave reports whether all followers have the owner's changes up to number n.

@@ -129,6 +129,7 @@ func (s *story) play() {
 	s.calm()
 	stop()
 	calling.Wait()
+	time.Sleep(10 * time.Second) // a write returns before its last copy is made, and the node repeats lost packets after seconds
 	s.settle()
 	s.readAll()
 	s.checkCopies()

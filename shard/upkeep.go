@@ -3,6 +3,8 @@ package shard
 import (
 	"maps"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 const (
@@ -10,10 +12,19 @@ const (
 	upkeepInterval = 5 * time.Second
 	// receiptLife exceeds callTimeout by far, since the clocks of members may differ.
 	receiptLife = 10 * time.Minute
+	// stallPatience is longer than it takes to detect a crash, and than a request that hangs takes to fail.
+	stallPatience = requestTimeout + 2*upkeepInterval
 )
 
-// maintain removes what has expired, until the map is closed.
+// obstacle is the last failure of a request to a peer.
+type obstacle struct {
+	peer member.NodeID
+	err  error
+}
+
+// maintain removes what has expired, and warns if shards stop moving, until the map is closed.
 func (h *host) maintain() {
+	moving, since := 0, time.Now()
 	for sleep(h.ctx, upkeepInterval); h.ctx.Err() == nil; sleep(h.ctx, upkeepInterval) {
 		for _, s := range h.shards {
 			h.sweep(s)
@@ -22,7 +33,29 @@ func (h *host) maintain() {
 		h.refresh() // no event marks the end of unlistedPatience
 		maps.DeleteFunc(h.snapshots, func(_ uint64, s *snapshot) bool { return time.Since(s.used) > requestTimeout })
 		h.mu.Unlock()
+
+		if now := h.stats().Moving; now != moving || now == 0 {
+			moving, since = now, time.Now()
+		} else if time.Since(since) >= stallPatience {
+			h.warnOfStall()
+			since = time.Now()
+		}
 	}
+}
+
+func (h *host) warnOfStall() {
+	stats := h.stats()
+	attrs := []any{"moving", stats.Moving, "unavailable", stats.Unavailable}
+	h.mu.Lock()
+	last := h.obstacle
+	h.obstacle = obstacle{}
+	h.mu.Unlock()
+	if err := h.node.Ready(); err != nil {
+		attrs = append(attrs, "err", err)
+	} else if m, listed := h.node.LookupID(last.peer); listed {
+		attrs = append(attrs, "peer", m.Name, "err", last.err)
+	}
+	h.log.Warn("map does not settle", attrs...)
 }
 
 func (h *host) sweep(s *shard) {
