@@ -14,7 +14,7 @@ import (
 type methods struct {
 	call    typed.Method[request, response]
 	changes typed.Method[batch, []byte]
-	greet   typed.Method[letter[struct{}], []card]
+	greet   typed.Method[letter[reunion], []card]
 	claim   typed.Method[letter[[]claim], promises]
 	offer   typed.Method[letter[[]offer], []verdict]
 	copy    typed.Method[letter[offer], copied]
@@ -108,11 +108,11 @@ func send[In, Out any](ctx context.Context, h *host, p *peer, m typed.Method[let
 	return ask(ctx, h, p, m, l, requestTimeout)
 }
 
-// ask calls a method of a peer. It gives up as soon as the peer is no longer reachable.
+// ask calls a method of a peer. It gives up as soon as the peer is no longer reachable, or its link ends.
 func ask[In, Out any](ctx context.Context, h *host, p *peer, m typed.Method[In, Out], in In, timeout time.Duration) (Out, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	defer context.AfterFunc(p.ctx, cancel)()
+	defer context.AfterFunc(p.link.Load().ctx, cancel)()
 	out, err := m.Call(ctx, h.node, p.id, in)
 	if isAny(err, errRunOver, hearsay.ErrNoHandler) { // a run has its handlers before anybody knows of it
 		h.noteClosed(p)

@@ -51,7 +51,7 @@ func (h *host) greetStranger(m hearsay.Member) {
 	var pause backoff
 	for listed := !m.Self; listed && m.State == member.Alive && h.ctx.Err() == nil; m, listed = h.node.LookupID(m.ID) {
 		h.mu.Lock()
-		l := letter[struct{}]{From: h.self}
+		l := letter[reunion]{From: h.self}
 		h.mu.Unlock()
 		ctx, cancel := context.WithTimeout(h.ctx, strangerTimeout)
 		cards, err := h.methods.greet.Call(ctx, h.node, m.ID, l)

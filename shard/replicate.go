@@ -68,8 +68,8 @@ type copied struct {
 const (
 	// backlogSlack is by how much a backlog may exceed its shard. Beyond that, a new snapshot is cheaper.
 	backlogSlack = 1 << 20
-	// copyTimeout is the longest that the node allows. Each page of the snapshot has a timeout of its own.
-	copyTimeout = time.Hour
+	// copyTimeout is enough for a shard of 256 MiB at 10 Mbit/s.
+	copyTimeout = 5 * time.Minute
 )
 
 func newFollower(s *shard, p *peer) *follower {
@@ -251,7 +251,7 @@ func (h *host) sendSnapshot(f *follower) {
 		return
 	}
 	answer, err := ask(p.ctx, h, p, h.methods.copy, l, copyTimeout)
-	if err != nil {
+	if err != nil || answer.Verdict == differs {
 		sleep(p.ctx, pauseMax)
 		answer.Verdict = differs
 	}
@@ -265,8 +265,13 @@ func (h *host) onCopy(ctx context.Context, from card, o offer) (copied, error) {
 	if err != nil {
 		return copied{}, err
 	}
-	// The owner may be suspected here, and so be no peer. The node ends ctx if the owner is gone.
-	state, err := h.fetch(ctx, &peer{id: from.ID, run: from.Run, ctx: h.ctx}, o.claim)
+	h.mu.Lock()
+	owner := h.peers[from.Run]
+	h.mu.Unlock()
+	if owner == nil { // it is suspected here, and will try again
+		return copied{Verdict: differs}, nil
+	}
+	state, err := h.fetch(ctx, owner, o.claim)
 	if err != nil {
 		return copied{}, err
 	}

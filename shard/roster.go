@@ -2,7 +2,6 @@ package shard
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"iter"
 	"time"
@@ -44,21 +43,6 @@ func (c card) newerThan(other card) bool {
 type heardCard struct {
 	card
 	heard time.Time
-}
-
-// peer is another member, for as long as it is reachable without a break.
-type peer struct {
-	id   member.NodeID
-	run  uint64
-	ctx  context.Context // ends when the member is no longer reachable
-	drop context.CancelFunc
-
-	otherZone bool
-
-	told  card          // the last card of this member that it has got
-	due   []*follower   // its followers that have changes to send
-	wake  chan struct{} // signals that due has grown
-	slots chan struct{} // limits the snapshots that it is asked to fetch
 }
 
 // unlistedPatience is how long a card counts although the node does not list its member yet. Gossip needs a few seconds at most.
@@ -173,9 +157,12 @@ func (h *host) refresh() {
 			present[c.Run] = c.card
 		case absent:
 			missing++
+			h.doubted[id] = c.Run
 		case forgotten:
 			delete(h.cards, id)
+			delete(h.doubted, id)
 		case dropped:
+			h.doubted[id] = c.Run
 			h.bereaved = h.bereaved || (copying <= c.Phase && c.Phase < gone)
 		}
 	}
@@ -201,62 +188,4 @@ func (h *host) refresh() {
 		}
 		h.notify()
 	}
-}
-
-func (h *host) addPeer(c card) {
-	p := &peer{id: c.ID, run: c.Run, otherZone: c.Zone != h.self.Zone, wake: make(chan struct{}, 1), slots: make(chan struct{}, copiesAtOnce/2)}
-	p.ctx, p.drop = context.WithCancel(h.ctx)
-	h.peers[c.Run] = p
-	go h.converse(p)
-	go h.sendChanges(p)
-}
-
-// converse sends a peer whatever it should know, apart from changes of keys.
-func (h *host) converse(p *peer) {
-	var pause backoff
-	for p.ctx.Err() == nil {
-		h.mu.Lock()
-		changed := h.changed
-		h.mu.Unlock()
-		if h.greet(p) && h.sendOffers(p) && h.sendReport(p) {
-			pause = 0
-			select {
-			case <-changed:
-			case <-p.ctx.Done():
-			}
-			continue
-		}
-		pause.wait(p.ctx, nil)
-	}
-}
-
-// greet sends a peer this member's card if the peer lacks it, and reports whether the peer now has it.
-func (h *host) greet(p *peer) bool {
-	h.mu.Lock()
-	self, told := h.self, p.told
-	h.mu.Unlock()
-	if self.Phase == waiting || told == self {
-		return true
-	}
-	cards, err := send(p.ctx, h, p, h.methods.greet, struct{}{})
-	if err != nil {
-		return false
-	}
-	h.learn(cards...)
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	p.told = self
-	h.notify()
-	return true
-}
-
-// onGreeting returns the cards of all reachable members. Of two members that greet this one, the later thus learns of the earlier.
-func (h *host) onGreeting(context.Context, card, struct{}) ([]card, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	cards := []card{h.self}
-	for _, p := range h.peers {
-		cards = append(cards, h.cards[p.id].card)
-	}
-	return cards, nil
 }
