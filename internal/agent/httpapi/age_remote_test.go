@@ -54,6 +54,7 @@ func linkedGateways(t *testing.T, maxStale time.Duration) (eu, us *agedGateway) 
 				},
 			})
 			c.Federation, c.Freshness, c.MaxStale = g.federation, g.age.freshness, maxStale
+			c.Queries = nil // the server makes a store that knows the federation
 		})
 		t.Cleanup(g.federation.Close)
 		g.federation.Serve(federation.Local{Handler: http.HandlerFunc(g.server.ServeForwarded), Rights: g.server.ForwardedRights}, func(err error) { t.Error(err) })
