@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/typed"
 )
 
@@ -61,11 +60,10 @@ func (h *host) call(ctx context.Context, q request) (_ response, uncertain bool,
 			return response{}, uncertain, fmt.Errorf("%w: no owner has answered for %v", ErrUnavailable, callTimeout)
 		}
 		h.mu.Lock()
-		q.to = h.layout.owner(s)
-		owner := h.peers[q.to]
+		owner := h.peers[h.layout.owner(s)]
 		h.mu.Unlock()
 
-		r := h.attempt(ctx, owner, q, left)
+		r := h.attempt(ctx, owner, q, left, pause > 0)
 		if r.status != statusMoved && r.status != statusInterrupted {
 			return r, uncertain, r.err()
 		}
@@ -74,21 +72,17 @@ func (h *host) call(ctx context.Context, q request) (_ response, uncertain bool,
 	}
 }
 
-// attempt sends a request once. owner is nil if the owner is this member, or if there is none.
-func (h *host) attempt(ctx context.Context, owner *peer, q request, timeout time.Duration) response {
-	if owner == nil {
+// attempt makes one attempt at a call. owner is nil if the owner is this member, or if there is none.
+func (h *host) attempt(ctx context.Context, owner *peer, q request, timeout time.Duration, isRetry bool) response {
+	switch {
+	case owner == nil:
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		return h.serve(ctx, q)
+	case isRetry: // it may have to wait, which would delay a bundle
+		return h.sendRequests(ctx, owner, []request{q}, timeout)[0]
 	}
-	r, err := ask(ctx, h, owner, h.methods.call, q, timeout)
-	switch {
-	case err == nil:
-		return r
-	case isAny(err, errRunOver, hearsay.ErrNoHandler, hearsay.ErrHandlerBusy, hearsay.ErrUnknownMember, hearsay.ErrLeft):
-		return response{status: statusMoved}
-	}
-	return response{status: statusInterrupted}
+	return h.sendBundled(ctx, owner, q, timeout)
 }
 
 func (r response) err() error {

@@ -78,21 +78,38 @@ func (c codec[T]) Decode(b []byte) (T, error) {
 	return value, in.err
 }
 
-var requestCodec = codec[request]{
-	func(b []byte, q request) []byte {
-		b = appendNumbers(appendID(appendID(b, q.to), q.lane), q.seq, uint64(q.op))
-		return appendString(appendString(appendString(b, q.key), q.version), q.value)
+var requestCodec = codec[requests]{
+	func(b []byte, r requests) []byte {
+		b = appendID(b, r.to)
+		for _, q := range r.all {
+			b = appendNumbers(appendID(b, q.lane), q.seq, uint64(q.op))
+			b = appendString(appendString(appendString(b, q.key), q.version), q.value)
+		}
+		return b
 	},
-	func(in *reader) request {
-		return request{to: in.id(), lane: in.id(), seq: in.number(), op: op(in.number()), key: in.own(), version: in.string(), value: in.string()}
+	func(in *reader) requests {
+		r := requests{to: in.id()}
+		for in.more() {
+			r.all = append(r.all, request{lane: in.id(), seq: in.number(), op: op(in.number()), key: in.own(), version: in.string(), value: in.string()})
+		}
+		return r
 	},
 }
 
-var responseCodec = codec[response]{
-	func(b []byte, r response) []byte {
-		return appendString(appendString(appendNumbers(b, uint64(r.status)), r.version), r.value)
+var responseCodec = codec[[]response]{
+	func(b []byte, all []response) []byte {
+		b = appendNumbers(b, uint64(len(all)))
+		for _, r := range all {
+			b = appendString(appendString(appendNumbers(b, uint64(r.status)), r.version), r.value)
+		}
+		return b
 	},
-	func(in *reader) response { return response{status(in.number()), in.string(), in.string()} },
+	func(in *reader) (all []response) {
+		for n := in.number(); n > 0 && in.err == nil; n-- {
+			all = append(all, response{status(in.number()), in.string(), in.string()})
+		}
+		return all
+	},
 }
 
 var batchCodec = codec[batch]{

@@ -16,8 +16,8 @@ func TestEncodingsAreStable(t *testing.T) {
 	state := newReplica()
 	state.apply(exampleChange())
 	const one, five, record = "0000000000000001", "0000000000000005", "0d" + "0000000000000001" + "0203040176"
-	checkEncoding(t, requestCodec, request{1, 5, 2, opSwap, "k", "t", "v"}, one+five+"0202"+"016b"+"0174"+"0176")
-	checkEncoding(t, responseCodec, response{statusFull, "t", "v"}, "05"+"0174"+"0176")
+	checkEncoding(t, requestCodec, requests{1, []request{{5, 2, opSwap, "k", "t", "v"}}}, one+five+"0202"+"016b"+"0174"+"0176")
+	checkEncoding(t, responseCodec, []response{{statusFull, "t", "v"}}, "0105"+"0174"+"0176")
 	checkEncoding(t, batchCodec, batch{1, []part{{9, term{8, 5}, []change{exampleChange()}}}}, one+five+"080901"+one+five+"020607"+"016b"+record)
 	checkEncoding(t, replicaCodec, state, "010101"+one+"02"+five+"0607"+"016b"+record)
 }
@@ -32,7 +32,7 @@ func checkEncoding[T any](t *testing.T, c codec[T], value T, want string) {
 		t.Errorf("%+v decodes as %+v, %v", value, decoded, err)
 	}
 	for n := range encoded {
-		if _, err := c.Decode(encoded[:n]); err == nil && n != 8 { // a batch may be empty
+		if _, err := c.Decode(encoded[:n]); err == nil && n != 8 { // a batch or a bundle may be empty
 			t.Errorf("%d bytes of a %T decode", n, value)
 		}
 	}

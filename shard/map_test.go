@@ -368,6 +368,17 @@ func TestLargestValuesAreHandedOver(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.expectFilled(10, largest)
+		reader := f.Add()
+		f.settle()
+		var reading sync.WaitGroup
+		for k := range 40 { // together, the values exceed an answer
+			reading.Go(func() {
+				if value, _, err := f.at(reader).Get(t.Context(), fmt.Sprint(k%10)); value != largest {
+					t.Errorf("got %d bytes, %v", len(value), err)
+				}
+			})
+		}
+		reading.Wait()
 	})
 }
 

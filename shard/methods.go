@@ -12,7 +12,7 @@ import (
 // methods are the requests between the members of a map. Each names the run for which it is meant, since a member
 // that has restarted or reopened the map has nothing of its earlier run.
 type methods struct {
-	call    typed.Method[request, response]
+	call    typed.Method[requests, []response]
 	changes typed.Method[batch, []byte]
 	greet   typed.Method[letter[reunion], []card]
 	claim   typed.Method[letter[[]claim], promises]
@@ -40,7 +40,7 @@ const (
 	messageMax = 2 * ValueMax
 	// requestTimeout only has to end requests that hang. Those to a member that fails end when it is suspected.
 	requestTimeout = time.Minute
-	// callsMax is how many calls an owner serves at once. They mostly wait for followers, and share the round trips.
+	// callsMax is how many bundles of calls an owner serves at once. They mostly wait for followers, and share the round trips.
 	callsMax = 4096
 	// copiesAtOnce is how many snapshots a member fetches at a time, as an owner and as a follower. It bounds the memory of a hand-over.
 	copiesAtOnce = 4
@@ -68,11 +68,11 @@ func declare[In, Out any](m *typed.Method[In, Out], topic string) {
 }
 
 func (h *host) handleMethods() {
-	h.methods.call.Handle(h.ctx, h.node, func(ctx context.Context, q request) (response, error) {
-		if !h.isRun(q.to) {
-			return response{}, errRunOver
+	h.methods.call.Handle(h.ctx, h.node, func(ctx context.Context, r requests) ([]response, error) {
+		if !h.isRun(r.to) {
+			return nil, errRunOver
 		}
-		return h.serve(ctx, q), nil
+		return h.serveBundle(ctx, r.all), nil
 	})
 	h.methods.changes.Handle(h.ctx, h.node, func(_ context.Context, b batch) ([]byte, error) {
 		if !h.isRun(b.to) {

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -15,6 +16,10 @@ type peer struct {
 	drop context.CancelFunc
 
 	link atomic.Pointer[link]
+
+	bundleMu sync.Mutex // guards the next two fields, in place of the host's mu
+	inFlight int        // bundles
+	bundle   *bundle    // waits to be sent; nil unless inFlight > 0
 
 	otherZone bool
 	ours      reunion // what greetings tell it

@@ -19,7 +19,6 @@ const (
 
 // request is a call of the map, as the owner gets it.
 type request struct {
-	to                  uint64
 	lane, seq           uint64 // of a write
 	op                  op
 	key, version, value string
@@ -62,28 +61,45 @@ func (h *host) serve(ctx context.Context, q request) response {
 		cancel()
 		h.mu.Lock()
 	}
-	if s.lead == nil || h.ctx.Err() != nil {
-		h.mu.Unlock()
-		return response{status: statusMoved}
-	}
-	result, found := h.execute(s, q)
-	var secure chan bool
-	if !s.lead.isSecure(s.pen.N) {
-		secure = make(chan bool, 1)
-		s.lead.waiters = append(s.lead.waiters, waiter{s.pen.N, secure})
-	}
+	o := h.begin(s, q)
 	h.mu.Unlock()
+	return h.finish(ctx, o)
+}
 
-	if secure != nil && !h.waitSecure(ctx, secure) {
+// outcome is the result of a request that may not be answered yet.
+type outcome struct {
+	status status
+	found  record
+	secure chan bool // see [waiter]; nil if there is no need to wait
+}
+
+// begin is the part of serve that needs mu.
+func (h *host) begin(s *shard, q request) (o outcome) {
+	if s.lead == nil || h.ctx.Err() != nil {
+		return outcome{status: statusMoved}
+	}
+	o.status, o.found = h.execute(s, q)
+	if !s.lead.isSecure(s.pen.N) {
+		o.secure = make(chan bool, 1)
+		s.lead.waiters = append(s.lead.waiters, waiter{s.pen.N, o.secure})
+	}
+	return o
+}
+
+func (h *host) finish(ctx context.Context, o outcome) response {
+	if o.secure != nil && !h.waitSecure(ctx, o.secure) {
 		return response{status: statusInterrupted}
 	}
-	if found == "" {
-		return response{status: result}
+	if o.found == "" {
+		return response{status: o.status}
 	}
-	return h.resolve(found)
+	return h.resolve(o.found)
 }
 
 func (h *host) waitSecure(ctx context.Context, secure <-chan bool) bool {
+	if len(secure) > 0 { // even if ctx has ended
+		return <-secure
+	}
 	select {
 	case is := <-secure:
 		return is

@@ -101,7 +101,7 @@ func newStory(t *testing.T, seed uint64) *story {
 
 // watch notes if the node doubts a member that has not crashed.
 func (s *story) watch(node *hearsay.Node) {
-	for e := range node.UndampedEvents(context.Background()) {
+	for e := range node.SelectedEvents(context.Background(), nil) {
 		doubted := e.Member.State == member.Suspect || e.Member.State == member.Dead
 		if _, crashed := s.crashed.Load(lifeOf(e.Member)); doubted && !crashed {
 			s.suspected.Store(true)
