@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -106,7 +105,11 @@ func BenchmarkMemory(b *testing.B) {
 	for b.Loop() {
 		fillMaps(b, maps, keys)
 	}
-	time.Sleep(100 * time.Millisecond) // for the third copies
+	for _, m := range maps {
+		for m.Stats().Keys < keys { // third copies follow a moment later
+			runtime.Gosched()
+		}
+	}
 	b.ReportMetric((heapInUse()-before)/(3*keys), "heap-B/copy")
 	b.ReportMetric(float64(maps[0].Stats().Bytes)/keys, "counted-B/copy")
 }

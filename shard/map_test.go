@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -17,72 +16,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard"
 	"github.com/hearsay-gossip/hearsay/typed"
 )
-
-// withFleet runs a test on a settled map with few shards. Its Merge shows the order of its arguments, unless opts has one.
-func withFleet(t *testing.T, nodes int, opts shard.Options[string], test func(t *testing.T, f *fleet)) {
-	if opts.Merge == nil {
-		opts.Merge = func(earlier, later string) string { return earlier + "+" + later }
-	}
-	synctest.Test(t, func(t *testing.T) {
-		f := newFleet(t, hearsaytest.Options{Nodes: nodes}, func(int) shard.Options[string] { return shard.WithShards(opts, 8) })
-		f.settle()
-		test(t, f)
-	})
-}
-
-func (f *fleet) put(i int, key, value string) {
-	f.t.Helper()
-	if err := f.at(i).Put(f.t.Context(), key, value); err != nil {
-		f.t.Fatal(err)
-	}
-}
-
-func (f *fleet) remove(i int, key string) {
-	f.t.Helper()
-	if err := f.at(i).Delete(f.t.Context(), key); err != nil {
-		f.t.Fatal(err)
-	}
-}
-
-// expect reads a key at a node. An empty value stands for a missing key.
-func (f *fleet) expect(i int, key, want string) {
-	f.t.Helper()
-	got, found, err := f.at(i).Get(f.t.Context(), key)
-	if got != want || found != (want != "") || err != nil {
-		f.t.Fatalf("%s at n%d is %.40q, %t, %v; want %.40q", key, i, got, found, err, want)
-	}
-}
-
-func (f *fleet) fill(keys int, value string) {
-	for k := range keys {
-		f.put(f.Running()[0], fmt.Sprint(k), value)
-	}
-}
-
-func (f *fleet) expectFilled(keys int, value string) {
-	f.t.Helper()
-	for k := range keys {
-		f.expect(f.Running()[0], fmt.Sprint(k), value)
-	}
-}
-
-func (f *fleet) copies() (n int) {
-	for _, i := range f.Running() {
-		n += f.at(i).Stats().Keys
-	}
-	return n
-}
-
-func (f *fleet) others(nodes ...int) []int {
-	return slices.DeleteFunc(f.Running(), func(i int) bool { return slices.Contains(nodes, i) })
-}
-
-func wantError(t *testing.T, err, want error, uncertain bool) {
-	t.Helper()
-	if !errors.Is(err, want) || errors.Is(err, shard.ErrUncertain) != uncertain {
-		t.Fatalf("got %v, want %v, uncertain: %t", err, want, uncertain)
-	}
-}
 
 func TestRollingRestartKeepsAllCopiesInDifferentZones(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
