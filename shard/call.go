@@ -49,18 +49,20 @@ func (h *host) call(ctx context.Context, q request) (_ response, uncertain bool,
 		q.lane, q.seq = l.id, l.seq
 	}
 	var pause backoff
+	var owner *peer
 	for {
 		left := time.Until(deadline)
 		switch {
 		case h.ctx.Err() != nil:
 			return response{}, uncertain, ErrClosed
 		case ctx.Err() != nil:
-			return response{}, uncertain, ctx.Err()
+			return response{}, uncertain, h.blame(owner, ctx.Err())
 		case left <= 0:
-			return response{}, uncertain, fmt.Errorf("%w: no owner has answered for %v", ErrUnavailable, callTimeout)
+			return response{}, uncertain, h.blame(owner, fmt.Errorf("%w: no answer for %v", ErrUnavailable, callTimeout))
 		}
 		h.mu.Lock()
-		owner := h.peers[h.layout.owner(s)]
+		owner = h.peers[h.layout.owner(s)]
+		q.promised = s.promised
 		h.mu.Unlock()
 
 		r := h.attempt(ctx, owner, q, left, pause > 0)
@@ -70,6 +72,15 @@ func (h *host) call(ctx context.Context, q request) (_ response, uncertain bool,
 		uncertain = uncertain || (r.status == statusInterrupted && q.op != opGet)
 		pause.wait(ctx, h.ctx.Done())
 	}
+}
+
+// blame adds the name of the owner for which a call has waited to its error.
+func (h *host) blame(owner *peer, err error) error {
+	if owner == nil {
+		return err
+	}
+	m, _ := h.node.LookupID(owner.id)
+	return fmt.Errorf("owner %q: %w", m.Name, err)
 }
 
 // attempt makes one attempt at a call. owner is nil if the owner is this member, or if there is none.

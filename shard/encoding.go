@@ -84,13 +84,16 @@ var requestCodec = codec[requests]{
 		for _, q := range r.all {
 			b = appendNumbers(appendID(b, q.lane), q.seq, uint64(q.op))
 			b = appendString(appendString(appendString(b, q.key), q.version), q.value)
+			b = appendNumbers(appendID(b, q.promised.Run), q.promised.N)
 		}
 		return b
 	},
 	func(in *reader) requests {
 		r := requests{to: in.id()}
 		for in.more() {
-			r.all = append(r.all, request{lane: in.id(), seq: in.number(), op: op(in.number()), key: in.own(), version: in.string(), value: in.string()})
+			q := request{lane: in.id(), seq: in.number(), op: op(in.number()), key: in.own(), version: in.string(), value: in.string()}
+			q.promised = term{Run: in.id(), N: in.number()}
+			r.all = append(r.all, q)
 		}
 		return r
 	},

@@ -16,7 +16,7 @@ func TestEncodingsAreStable(t *testing.T) {
 	state := newReplica()
 	state.apply(exampleChange())
 	const one, five, record = "0000000000000001", "0000000000000005", "0d" + "0000000000000001" + "0203040176"
-	checkEncoding(t, requestCodec, requests{1, []request{{5, 2, opSwap, "k", "t", "v"}}}, one+five+"0202"+"016b"+"0174"+"0176")
+	checkEncoding(t, requestCodec, requests{1, []request{{5, 2, opSwap, "k", "t", "v", term{8, 5}}}}, one+five+"0202"+"016b"+"0174"+"0176"+five+"08")
 	checkEncoding(t, responseCodec, []response{{statusFull, "t", "v"}}, "0105"+"0174"+"0176")
 	checkEncoding(t, batchCodec, batch{1, []part{{9, term{8, 5}, []change{exampleChange()}}}}, one+five+"080901"+one+five+"020607"+"016b"+record)
 	checkEncoding(t, replicaCodec, state, "010101"+one+"02"+five+"0607"+"016b"+record)

@@ -1,5 +1,7 @@
 package shard
 
+import "time"
+
 // WithShards returns options for a map with few shards, which makes a test cheap and lets its keys meet in a shard.
 func WithShards[V any](opts Options[V], shards int) Options[V] {
 	opts.shards = shards
@@ -14,4 +16,11 @@ func (m *Map[V]) Writers() (most int) {
 		most = max(most, len(s.seen))
 	}
 	return most
+}
+
+// PretendPause makes a member believe that its process has not run for some time.
+func (m *Map[V]) PretendPause(d time.Duration) {
+	m.host.mu.Lock()
+	defer m.host.mu.Unlock()
+	m.host.awake = time.Now().Add(-d)
 }

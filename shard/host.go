@@ -49,6 +49,7 @@ type host struct {
 	bereaved  bool  // some member has gone that may have had keys
 	bytes     int64 // of all shards
 	snapshots map[uint64]*snapshot
+	awake     time.Time // when the process was last seen to run
 	obstacle  obstacle
 	lost      uint64
 	merges    uint64
@@ -85,7 +86,7 @@ func startHost(node *hearsay.Node, name string, opts settings, merge func([]vers
 	for i := range opts.shards {
 		h.shards = append(h.shards, &shard{index: i, replica: newReplica()})
 	}
-	h.self = h.firstCard()
+	h.self, h.awake = h.firstCard(), time.Now()
 	h.refresh()
 	h.methods = newMethods(h.topic())
 	h.handleMethods()
@@ -94,6 +95,7 @@ func startHost(node *hearsay.Node, name string, opts settings, merge func([]vers
 	go h.join()
 	go h.claimShards()
 	go h.maintain()
+	go h.watchSelf()
 	return h, nil
 }
 

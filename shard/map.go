@@ -21,7 +21,7 @@ type Map[V any] struct {
 	merge func(earlier, later V) V
 }
 
-// Open makes the node a member of the map with the given name, until [Map.Close] is called or the node stops. It returns at once, and
+// Open makes the node a member of the map with the given name, until [Map.Close] is called or the node leaves or stops. It returns at once, and
 // ctx does not limit the life of the map. The member takes its share of the keys when the node is ready; see
 // [Map.WaitSettled]. Its zone is the one that the node has now.
 //
@@ -106,7 +106,7 @@ func (m *Map[V]) Update(ctx context.Context, key string, f func(value V, found b
 func (m *Map[V]) WaitSettled(ctx context.Context) error { return m.host.waitSettled(ctx) }
 
 // Close hands this member's keys over to the others, and closes the map. Call it before the node shuts down. Calls keep working during
-// the hand-over.
+// the hand-over. If ctx has already ended, as that of a signal has, Close allows the hand-over 20 s.
 //
 // The map is closed whatever the result. The error wraps [ErrLastCopy] if keys were left when ctx ended or the node stopped, or if no member
 // remains to take them. Further calls of Close wait for the first, and return its result.

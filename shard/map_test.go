@@ -358,14 +358,51 @@ func TestMembersThatCloseTogetherReportTheLastCopyPromptly(t *testing.T) {
 	})
 }
 
-func TestCloseClosesWhenItsContextHasEnded(t *testing.T) {
-	withFleet(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+func TestCloseHandsOverWithTheContextOfASignal(t *testing.T) {
+	withFleet(t, 3, shard.Options[string]{Copies: 2}, func(t *testing.T, f *fleet) {
 		f.fill(20, "v")
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
+		if err := errors.Join(f.at(1).Close(ctx), f.at(2).Close(ctx)); err != nil {
+			t.Fatal(err)
+		}
+		f.expectFilled(20, "v")
+	})
+}
+
+func TestMapClosesWhenItsNodeLeaves(t *testing.T) {
+	withFleet(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		if _, err := f.Node(0).Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		wantError(t, f.at(0).Put(t.Context(), "k", "v"), shard.ErrClosed, false)
+	})
+}
+
+func TestOwnerClaimsAgainAfterAPause(t *testing.T) {
+	withFleet(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		f.put(0, "k", "v")
+		owner := f.homes("k")[0]
+		f.Partition([]int{owner})
+		f.at(owner).PretendPause(10 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		_, _, err := f.at(owner).Get(ctx, "k")
+		wantError(t, err, context.DeadlineExceeded, false)
+		f.Heal()
+		f.expect(owner, "k", "v")
+	})
+}
+
+func TestCloseClosesWhenItsContextEnds(t *testing.T) {
+	withFleet(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		f.fill(20, "v")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Microsecond)
+		defer cancel()
 		err := f.at(0).Close(ctx)
 		wantError(t, err, shard.ErrLastCopy, false)
-		wantError(t, err, context.Canceled, false)
+		wantError(t, err, context.DeadlineExceeded, false)
 		for k := range 20 {
 			f.expect(1, fmt.Sprint(k), "v")
 		}

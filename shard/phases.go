@@ -18,6 +18,8 @@ const (
 	strangersAtOnce = 64
 	// heirPatience is how long Close waits for an unreachable member if no other can take the keys. A false suspicion is refuted sooner.
 	heirPatience = 5 * time.Second
+	// closeTimeout leaves time for the shutdown of the node within the 30 s that Kubernetes allows.
+	closeTimeout = 20 * time.Second
 	// farewellTimeout bounds the wait for peers to hear that the map is closed. They also learn it from the metadata.
 	farewellTimeout = time.Second
 )
@@ -128,6 +130,11 @@ func (h *host) close(ctx context.Context) error {
 		return h.closeErr
 	}
 	defer close(h.closed)
+	if ctx.Err() != nil { // it is that of a signal
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+		defer cancel()
+	}
 	h.handOver(ctx)
 	cause := ctx.Err()
 	if h.ctx.Err() != nil {

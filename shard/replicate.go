@@ -68,6 +68,8 @@ type copied struct {
 const (
 	// backlogSlack is by how much a backlog may exceed its shard. Beyond that, a new snapshot is cheaper.
 	backlogSlack = 1 << 20
+	// backlogMax is the excess at which an owner takes no more writes.
+	backlogMax = 4 * backlogSlack
 	// copyTimeout is enough for a shard of 256 MiB at 10 Mbit/s.
 	copyTimeout = 5 * time.Minute
 )
@@ -155,6 +157,7 @@ func (h *host) heed(f *follower, v verdict, n uint64) {
 		f.take(len(f.backlog))
 		f.state = queued
 		go h.sendSnapshot(f)
+		s.lead.release() // a follower in this zone may count now
 	default:
 		f.dismiss()
 		h.appointFollowers(s)

@@ -22,6 +22,7 @@ type request struct {
 	lane, seq           uint64 // of a write
 	op                  op
 	key, version, value string
+	promised            term // by the caller, which may know of a later owner
 }
 
 type status uint8
@@ -70,17 +71,22 @@ func (h *host) serve(ctx context.Context, q request) response {
 type outcome struct {
 	status status
 	found  record
+	lead   *lead
 	secure chan bool // see [waiter]; nil if there is no need to wait
 }
 
 // begin is the part of serve that needs mu.
 func (h *host) begin(s *shard, q request) (o outcome) {
-	if s.lead == nil || h.ctx.Err() != nil {
+	h.noteAwake()
+	if s.promised.before(q.promised) {
+		h.promise(s, q.promised)
+	}
+	if s.lead == nil || h.ctx.Err() != nil || (q.op != opGet && s.isBackedUp()) {
 		return outcome{status: statusMoved}
 	}
 	o.status, o.found = h.execute(s, q)
 	if !s.lead.isSecure(s.pen.N) {
-		o.secure = make(chan bool, 1)
+		o.lead, o.secure = s.lead, make(chan bool, 1)
 		s.lead.waiters = append(s.lead.waiters, waiter{s.pen.N, o.secure})
 	}
 	return o
@@ -88,6 +94,9 @@ func (h *host) begin(s *shard, q request) (o outcome) {
 
 func (h *host) finish(ctx context.Context, o outcome) response {
 	if o.secure != nil && !h.waitSecure(ctx, o.secure) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		o.lead.waiters = slices.DeleteFunc(o.lead.waiters, func(w waiter) bool { return w.secure == o.secure })
 		return response{status: statusInterrupted}
 	}
 	if o.found == "" {

@@ -43,9 +43,9 @@ type waiter struct {
 }
 
 // isSecure reports whether the owner's changes up to number n are at a second member, or need not be. If a follower in
-// another zone is current, only such a follower counts, so that the loss of a zone loses no acknowledged write.
+// another zone is not known to need a snapshot, only such a follower counts, so that the loss of a zone loses no acknowledged write.
 func (l *lead) isSecure(n uint64) bool {
-	spansZones := slices.ContainsFunc(l.followers, func(f *follower) bool { return f.peer.otherZone && f.state == current })
+	spansZones := slices.ContainsFunc(l.followers, func(f *follower) bool { return f.peer.otherZone && (f.state == appointed || f.state == current) })
 	counts := func(f *follower) bool { return f.has(n) && (f.peer.otherZone || !spansZones) }
 	return len(l.followers) == 0 || slices.ContainsFunc(l.followers, counts)
 }
@@ -61,6 +61,13 @@ func (l *lead) release() {
 		l.waiters[0].secure <- true
 		l.waiters = l.waiters[1:]
 	}
+}
+
+// isBackedUp reports whether writes must wait, because the followers that count have not taken many earlier ones.
+func (s *shard) isBackedUp() bool {
+	return slices.ContainsFunc(s.lead.followers, func(f *follower) bool {
+		return f.backlogBytes > s.bytes+backlogMax && !s.lead.isSecure(s.pen.N)
+	})
 }
 
 func (s *shard) unconfirm() {
@@ -88,7 +95,7 @@ func (h *host) resign(s *shard) {
 	for _, f := range s.lead.followers {
 		f.dismiss()
 	}
-	s.lead = nil
+	s.lead.waiters, s.lead = nil, nil
 	h.notify()
 }
 

@@ -12,6 +12,8 @@ const (
 	upkeepInterval = 5 * time.Second
 	// receiptLife exceeds callTimeout by far, since the clocks of members may differ.
 	receiptLife = 10 * time.Minute
+	// freezeLimit is about the shortest silence after which a member is suspected. A false alarm costs one claim.
+	freezeLimit = time.Second
 	// stallPatience is longer than it takes to detect a crash, and than a request that hangs takes to fail.
 	stallPatience = requestTimeout + 2*upkeepInterval
 )
@@ -70,4 +72,27 @@ func (h *host) sweep(s *shard) {
 	for key := range s.records {
 		s.noteExpiry(h.expire(s, key, now))
 	}
+}
+
+// watchSelf notices pauses of the process, and closes the map when the node has left.
+func (h *host) watchSelf() {
+	for ; h.ctx.Err() == nil; sleep(h.ctx, freezeLimit/4) {
+		if h.node.Self().State == member.Left {
+			h.stop()
+		}
+		h.mu.Lock()
+		h.noteAwake()
+		h.mu.Unlock()
+	}
+}
+
+// noteAwake gives up all shards after a pause of the process, since others may have taken them over. The caller holds mu.
+func (h *host) noteAwake() {
+	now := time.Now()
+	if now.Sub(h.awake) > freezeLimit {
+		for _, s := range h.shards {
+			h.resign(s)
+		}
+	}
+	h.awake = now
 }
