@@ -1,0 +1,62 @@
+package shards
+
+import (
+	"context"
+	"errors"
+	"os/exec"
+	"strconv"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/bench/shards/member"
+	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
+	"github.com/hearsay-gossip/hearsay/shard"
+)
+
+var errMissing = errors.New("the key is missing")
+
+// startHearsay makes this process the first member, since a map is called by its members.
+func (c *cluster) startHearsay(ctx context.Context, program string) (store, error) {
+	for i := 1; i < member.Count; i++ {
+		if _, err := c.start(exec.Command(program, "-index", strconv.Itoa(i))); err != nil {
+			return nil, err
+		}
+	}
+	forming, cancel := context.WithTimeout(ctx, formMax)
+	defer cancel()
+	n, m, err := member.Start(forming, 0)
+	if err != nil {
+		return nil, c.explain(err)
+	}
+	c.leave = func() { _ = n.Close() } // the figures have been taken
+	for _, p := range c.processes {
+		if _, err := p.FirstLine(forming); err != nil {
+			return nil, c.explain(err)
+		}
+	}
+	if err := harness.Sleep(ctx, time.Second); err != nil { // until all have heard that the others have settled
+		return nil, err
+	}
+	return sharded{m}, m.WaitSettled(forming)
+}
+
+type sharded struct{ m *shard.Map[string] }
+
+func (s sharded) put(ctx context.Context, key, value string) error { return s.m.Put(ctx, key, value) }
+
+func (s sharded) get(ctx context.Context, key string) (string, error) {
+	value, found, err := s.m.Get(ctx, key)
+	if err == nil && !found {
+		return "", errMissing
+	}
+	return value, err
+}
+
+func (s sharded) update(ctx context.Context, key string, change func(string) string) error {
+	_, err := s.m.Update(ctx, key, func(old string, found bool) (string, error) {
+		if !found {
+			return "", errMissing
+		}
+		return change(old), nil
+	})
+	return err
+}
