@@ -118,7 +118,7 @@ const (
 	// them if that is negative. If it is zero, the clock is right again.
 	ClockChecked
 	// SendEnded: message Seq, which this node sent to ID alone, has arrived if Done is set.
-	// Otherwise Reason says why it has not.
+	// Otherwise Reason says why it has not. If Seq is 0, the event only says that there is room for another message.
 	SendEnded
 	// SelfMisplaced: By does not reach this node at its advertised address, and sees its
 	// datagrams come from Addr.

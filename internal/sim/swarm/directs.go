@@ -86,7 +86,7 @@ func (d *directs) stepped(slot int, out *core.Output) {
 		switch e := &out.Events[i]; {
 		case e.Kind == effect.MessageReceived && e.Direct:
 			d.onDelivery(slot, e)
-		case e.Kind == effect.SendEnded:
+		case e.Kind == effect.SendEnded && e.Seq != 0:
 			d.onEnd(slot, e)
 		}
 	}

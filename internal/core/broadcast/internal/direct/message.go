@@ -40,7 +40,8 @@ type Message struct {
 	content []byte
 	class   class
 	chunked bool
-	copies  int // deliveries that are under way
+	copies  int  // deliveries that are under way
+	Unasked bool // the application has not sent the message, so the event for its end has no number
 
 	// If receipt is set, the application gets these counts instead of the outcome of each delivery.
 	receipt       bool
@@ -105,6 +106,9 @@ func (d *Delivery) Outstanding() bool { return d.acked < d.queued }
 // Conclude counts the outcome of a finished delivery, and returns the event for the application. reason is empty if the
 // message has arrived.
 func (d *Delivery) Conclude(to member.NodeID, reason string) effect.Event {
+	if d.Unasked {
+		return effect.Event{Kind: effect.SendEnded, ID: to}
+	}
 	if !d.receipt {
 		return effect.Event{Kind: effect.SendEnded, ID: to, Epoch: d.epoch, Seq: d.Seq(), Reason: reason, Done: reason == ""}
 	}
