@@ -72,7 +72,8 @@ func (m *Map[V]) Delete(ctx context.Context, key string) error {
 // Update replaces the value of a key with the result of f, and returns the new value. If another write comes between the read and
 // the write, f runs again with the newer value, so it should have no side effects. It runs in the caller's goroutine.
 // If the key's owner is suspected during the call, both it and its successor may apply f. Merge then finds the effect in both of its values, so
-// prefer a Merge for which that is harmless, such as a maximum or a union.
+// prefer a Merge for which that is harmless, such as a maximum or a union. A maximum does not suit a counter, because it
+// drops the increments of one side of a partition.
 //
 // If f fails, Update writes nothing, and its error wraps that of f. The other errors are those of [Map.Get] and [Map.Put].
 func (m *Map[V]) Update(ctx context.Context, key string, f func(value V, found bool) (V, error)) (V, error) {

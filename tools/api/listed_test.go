@@ -17,9 +17,9 @@ var update = flag.Bool("update", false, "write exported.txt anew")
 
 const module = "github.com/hearsay-gossip/hearsay"
 
-// promised reports whether programs may use a package. What is below core and wire may change at any time.
+// promised reports whether programs may use a package.
 func promised(path string) bool {
-	for _, part := range []string{"/internal", "/examples", "/cmd", "/core", "/wire", "/test"} {
+	for _, part := range []string{"/internal", "/examples", "/cmd", "/test"} {
 		if rest, ok := strings.CutPrefix(path, module+part); ok && (rest == "" || rest[0] == '/') {
 			return false
 		}
