@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hearsay-gossip/hearsay v0.0.0-20270104181646-f816ead98831
+	github.com/hearsay-gossip/hearsay v0.0.0-20270105180347-077b994d0953
 )
 
 require (
@@ -13,4 +13,5 @@ require (
 	github.com/hashicorp/golang-lru v0.5.0 // indirect
 	golang.org/x/net v0.65.0 // indirect
 	golang.org/x/sys v0.51.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 )

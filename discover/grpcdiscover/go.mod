@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20270104181646-f816ead98831
+	github.com/hearsay-gossip/hearsay v0.0.0-20270105180347-077b994d0953
 	google.golang.org/grpc v1.63.2
 )
 
