@@ -36,6 +36,14 @@ func (l log) last() uint64 {
 	return piece[len(piece)-1].seq
 }
 
+// size returns the number of records.
+func (l log) size() (n int) {
+	for _, piece := range l {
+		n += len(piece)
+	}
+	return n
+}
+
 // get returns the record of a write, nil if there is none.
 func (l log) get(seq uint64) *Entry {
 	if piece, at, found := l.find(seq); found {

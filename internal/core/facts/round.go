@@ -194,7 +194,8 @@ func (r *round) excess() bool {
 // asks which of its entries are dead, as it does after a round.
 func (r *round) trim() {
 	for _, o := range r.context.origins {
-		last := make(map[string]uint64) // the number of the last write to each key
+		// last has the number of the last write to each key. Growing it would take longer than filling it.
+		last := make(map[string]uint64, min(o.log.size(), r.keys.Len()))
 		for e := range o.log.from(0) {
 			last[e.Key()] = e.seq
 		}
