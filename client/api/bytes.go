@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"unicode/utf8"
@@ -29,10 +30,14 @@ func (b Bytes) MarshalJSON() ([]byte, error) {
 // the result would give another string.
 func (b *Bytes) UnmarshalJSON(text []byte) error {
 	if len(text) > 0 && text[0] == '"' {
-		var s string
 		if !utf8.Valid(text) {
 			return errBytes
 		}
+		if inner, isClosed := bytes.CutSuffix(text[1:], []byte(`"`)); isClosed && bytes.IndexByte(inner, '\\') < 0 {
+			*b = bytes.Clone(inner) // package json has checked the syntax
+			return nil
+		}
+		var s string
 		if err := json.Unmarshal(text, &s); err != nil {
 			return err
 		}

@@ -183,11 +183,14 @@ func (p *parser) kind(name string) (err error) {
 
 func (p *parser) list(kind string) ([]api.BackupEntry, error) {
 	all, sum, taken := []api.BackupEntry{}, p.sum.of(kind), make(map[slot]bool)
+	var e api.BackupEntry
+	var text []byte
 	err := p.each('[', func() error {
-		var e api.BackupEntry
+		e = api.BackupEntry{}
 		err := p.json.Decode(&e)
 		if err == nil {
-			encode(&e, sum)
+			text = appendEntry(text[:0], &e)
+			_, _ = sum.Write(text)                    // a hash never fails
 			if e.Type == "counter" && e.Share == "" { // written by hand
 				e.Share = fmt.Sprintf("%016x", len(all))
 			}

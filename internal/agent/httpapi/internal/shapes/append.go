@@ -5,7 +5,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/jsonappend"
+	"github.com/hearsay-gossip/hearsay/internal/agent/jsonappend"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/encoded"
-	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/jsonappend"
+	"github.com/hearsay-gossip/hearsay/internal/agent/jsonappend"
 )
 
 // Form is the way in which a list shows an item of type T.
