@@ -13,7 +13,7 @@ import (
 )
 
 // dial starts a server on one host address, and connects a UDP socket to it at another.
-func dial(t *testing.T, cfg Config, on, to string) *miekg.Conn {
+func dial(t testing.TB, cfg Config, on, to string) *miekg.Conn {
 	t.Helper()
 	s, err := Listen(t.Context(), on+":0", cfg)
 	if err != nil {
