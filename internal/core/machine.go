@@ -128,6 +128,7 @@ func (m *Machine) Step(now Time, in Input) *Output {
 	if _, corrects := in.(*Clock); !corrects {
 		m.facts.Expire(now) // the Tick for that may wait behind other input
 	}
+	m.messages.Expire(now)
 	switch in := in.(type) {
 	case *Receive:
 		m.evidence.OnHeard()

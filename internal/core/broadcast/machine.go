@@ -80,11 +80,7 @@ func (m *Machine) Deadline() member.Time {
 // Tick handles everything that is due, and sends what was collected.
 func (m *Machine) Tick(now member.Time) {
 	m.now = now
-	m.intake.expire(now)
-	m.window.owed.Tick(now)
-	if m.intake.window.shrink() {
-		m.shrink()
-	}
+	m.tickWindow(now)
 	m.links.freeLarge(now)
 	m.heard.tickPasts(now)
 	m.queries.table.Expire(now)
@@ -95,6 +91,24 @@ func (m *Machine) Tick(now member.Time) {
 	m.digests.tick(now)
 	m.directs.tick(now)
 	m.Flush(now)
+}
+
+// Expire evicts the broadcasts that have expired, for which [Machine.Deadline] may ask for a Tick up to a second late. It must be
+// called before roots are sent or compared. Otherwise members that have heard the same broadcasts would have different roots, and
+// would exchange full digests.
+func (m *Machine) Expire(now member.Time) {
+	if m.window.expired(now) != nil {
+		m.now = now
+		m.tickWindow(now)
+	}
+}
+
+func (m *Machine) tickWindow(now member.Time) {
+	m.intake.expire(now)
+	m.window.owed.Tick(now)
+	if m.intake.window.shrink() {
+		m.shrink()
+	}
 }
 
 // Flush sends what was collected and is due, but does not handle timeouts. Drivers call it while

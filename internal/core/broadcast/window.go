@@ -284,8 +284,8 @@ func (w *window) expired(now member.Time) *broadcast {
 	return nil
 }
 
-// expirySlack is how long an expired broadcast may wait for a tick that has another cause. Without it, each broadcast
-// would wake each member once more.
+// expirySlack is how long an expired broadcast may wait for a tick that has another cause, or for [Machine.Expire].
+// Without it, each broadcast would wake each member once more.
 const expirySlack = time.Second
 
 // due returns when the next broadcast has to be evicted. It does not wait beyond the expiry of the last one in its

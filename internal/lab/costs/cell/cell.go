@@ -27,6 +27,7 @@ var (
 	Operations = []string{
 		"rest", "exit", "leave", "return", "roll", "newcomer", "heal", "rekey",
 		"send", "unreliable", "query", "ordered", "filtered", "bulk", "bulksend", "bigmeta", "put", "delete", "count", "sync", "lease",
+		"turns",
 	}
 )
 

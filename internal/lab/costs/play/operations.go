@@ -42,6 +42,7 @@ var operations = map[string]operation{
 	"ordered":    {do: series{count: 500, size: 256, call: broadcastInOrder, toAll: true}.play},
 	"bulk":       {do: series{count: 2, size: 3 << 20, call: broadcastAndWait, toAll: true}.play},
 	"bulksend":   {do: series{count: 1, size: 3 << 20, call: send}.play},
+	"turns":      {do: (*run).takeTurns},
 	"query":      {do: (*run).query},
 	"bigmeta":    {do: (*run).setLargeMeta},
 	"put":        {do: func(r *run, _ context.Context) bool { return r.fill() }},
