@@ -83,6 +83,7 @@ func (f *fleet) total(of func(hearsay.ShardStats) uint64) (sum uint64) {
 }
 
 func (f *fleet) lost() uint64 { return f.total(func(s hearsay.ShardStats) uint64 { return s.Lost }) }
+
 func (f *fleet) merges() uint64 {
 	return f.total(func(s hearsay.ShardStats) uint64 { return s.Merges })
 }

@@ -21,7 +21,6 @@ import (
 // A Guard belongs to the driver of a machine, which calls [Guard.Look] when members have
 // changed, and at the time that Look has returned. The zero value of a field means its default.
 type Guard struct {
-
 	// Share is the percentage of members that must be missing before a partition is suspected;
 	// default [GuardShare]. At least two members must be missing in any case. If Share is negative,
 	// no member is ever held.

@@ -106,13 +106,13 @@ func mergedText(facts hearsay.Facts, key string) string {
 		if len(elements) == valueMax { // more than can be shown
 			break
 		}
-		elements = append(elements, string(element))
+		elements = append(elements, element)
 	}
 	if len(elements) > 0 {
 		parts = append(parts, "set: "+strings.Join(elements, ", "))
 	}
 	for _, v := range facts.Register(key).Values() {
-		values = append(values, string(v.Value))
+		values = append(values, v.Value)
 	}
 	if len(values) > 0 {
 		parts = append(parts, "register: "+strings.Join(values, " or "))

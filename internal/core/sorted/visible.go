@@ -2,7 +2,6 @@ package sorted
 
 import (
 	"iter"
-	"math"
 	"strings"
 )
 
@@ -11,7 +10,7 @@ import (
 // that has no visible item, or none with a key that is short enough.
 
 // hidden is the length of a hidden item, and the shortest length of a node that has no other items.
-const hidden = math.MaxInt
+const hidden = int(^uint(0) >> 1)
 
 // AnyLength makes [View.Visible] return keys of all lengths.
 const AnyLength = hidden - 1
