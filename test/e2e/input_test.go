@@ -202,12 +202,13 @@ func TestSeedThatHasNoAddress(t *testing.T) {
 	await(t, patience, "the agent warns of its seed", func() error {
 		return contains(lost.Stderr.String(), "seeds not resolved", nowhere)
 	})
-	// A seed name that does not exist is no peer to wait for: this may be the first node.
-	await(t, patience, "the agent is ready", func() error {
-		if status, body := lost.fetch(t, "/readyz"); status != http.StatusOK {
+	// The name may be misspelt, so the agent must not found a cluster of its own.
+	await(t, patience, "the agent says why it is not ready", func() error {
+		status, body := lost.fetch(t, "/readyz")
+		if status != http.StatusServiceUnavailable {
 			return fmt.Errorf("status %d, %s", status, body)
 		}
-		return nil
+		return contains(body, "the names of the seeds do not exist")
 	})
 	code, _, stderr := command(t, "join", "--http", lost.web, nowhere)
 	if code != exitFailed || contains(stderr, nowhere, "no such host") != nil {
@@ -220,7 +221,10 @@ func TestSeedThatHasNoAddress(t *testing.T) {
 	}
 	both := alive(seed, lost)
 	await(t, patience, "both know each other", agree(both, seed, lost))
-	if status, body := lost.fetch(t, "/readyz"); status != http.StatusOK {
-		t.Errorf("ready after the join: status %d, %s", status, body)
-	}
+	await(t, patience, "the agent is ready after the join", func() error {
+		if status, body := lost.fetch(t, "/readyz"); status != http.StatusOK {
+			return fmt.Errorf("status %d, %s", status, body)
+		}
+		return nil
+	})
 }

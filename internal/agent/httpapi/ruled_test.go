@@ -45,6 +45,9 @@ func ruledAgent(t *testing.T, name, mode string, set func(*Config), seeds ...str
 	a.catalog, err = catalog.Start(catalog.Config{Node: a.node, Logger: discard})
 	check(t, err)
 	t.Cleanup(a.catalog.Close)
+	if len(seeds) == 0 { // or the first answers would warn that the catalog is starting
+		a.catalog.WaitSynced(t.Context())
+	}
 	a.loading.Store(new(error))
 	if mode != tokens.Off {
 		a.store = tokens.New(tokens.Config{

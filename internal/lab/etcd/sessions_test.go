@@ -137,7 +137,8 @@ func TestSessionWithoutTTLAndChecksEndsOnlyOnRequest(t *testing.T) {
 	a.want("PUT catalog/deregister", `{"Node":"b","ServiceID":"web"}`, "^200 true")
 	a.want("GET kv/l/k", "", endless)
 
-	a.want("PUT catalog/deregister", `{"Node":"b"}`, yes)
+	// Until its suspicion ends, b counts among the members that a write has not reached.
+	a.want("PUT catalog/deregister", `{"Node":"b"}`, `^200 true\s*(some members may not have this change yet: b)?$`)
 	a.want("GET session/node/b", "", `^200 \[\]$`)
 	a.want("PUT kv/l/k?acquire="+rival, "", no) // the lock delay
 	c.Members[0].Kill()
