@@ -21,7 +21,7 @@ func TestTheDashboardAsksForATokenOnlyOnPagesThatNeedOne(t *testing.T) {
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: a.http})
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch strings.TrimPrefix(r.URL.Path, "/v1/hearsay/") {
-		case "kv/keys", "conflicts", "watch", "events":
+		case "kv/keys", "conflicts", "watch", "events", "journal":
 			if r.Header.Get("X-Consul-Token") != token {
 				http.Error(w, `{"reason": "token_required", "error": `+quote(refusal)+`}`, http.StatusForbidden)
 				return

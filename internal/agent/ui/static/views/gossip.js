@@ -117,7 +117,7 @@ function line(values, words) {
 	svg.setAttribute("role", "img");
 	svg.setAttribute("aria-label", words);
 	path.setAttribute("points", points.join(" "));
-	area.setAttribute("points", [`${points[0]?.split(",")[0]},30`, ...points, "100,30"].join(" "));
+	area.setAttribute("points", [`${points[0]?.split(",")[0] ?? 100},30`, ...points, "100,30"].join(" "));
 	svg.append(area, path);
 	return svg;
 }
