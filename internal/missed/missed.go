@@ -57,7 +57,7 @@ type Tops map[Origin]uint64
 // TopsOf returns the broadcasts that a report covers if it is received now. The result is not nil.
 func TopsOf(m *core.Machine) Tops {
 	tops := make(Tops)
-	m.EachLastBroadcast(func(id member.NodeID, epoch member.Epoch, seq uint64) { tops[Origin{id, epoch}] = seq })
+	m.EachLastBroadcast(func(id member.NodeID, epoch member.Epoch, known, _ uint64) { tops[Origin{id, epoch}] = known })
 	return tops
 }
 
@@ -75,7 +75,9 @@ type Backlog struct {
 // A broadcast that only some of its subscribers have read is reported as missed, since the others must not get it twice.
 // If mayRepeat is set, as for the run after a crash, it is fetched too.
 func Position(m *core.Machine, backlogs []Backlog, mayRepeat bool) []byte {
-	origins := summarize(backlogs, mayRepeat)
+	lastMissed := make(Tops)
+	m.EachLastBroadcast(func(id member.NodeID, epoch member.Epoch, _, missed uint64) { lastMissed[Origin{id, epoch}] = missed })
+	origins := summarize(backlogs, lastMissed, mayRepeat)
 	if origins[Origin{}].Lost > 0 {
 		return nil
 	}
@@ -106,7 +108,7 @@ func covered(backlogs []Backlog, o Origin) (seq uint64) {
 
 // summarize returns the broadcasts to be fetched, and the most that one subscriber has lost. The sum would be too much,
 // since each of them gets the report.
-func summarize(backlogs []Backlog, mayRepeat bool) map[Origin]broadcast.Unread {
+func summarize(backlogs []Backlog, lastMissed Tops, mayRepeat bool) map[Origin]broadcast.Unread {
 	waitsFor := make(map[view.MessageID]int) // how many subscribers have not read it
 	for _, b := range backlogs {
 		for i := range b.Messages {
@@ -128,6 +130,7 @@ func summarize(backlogs []Backlog, mayRepeat bool) map[Origin]broadcast.Unread {
 					u.Seqs = append(u.Seqs, m.Seq)
 					origins[o], listed[m.ID()] = u, true
 				}
+			case m.Missed > 0 && lastMissed[o] > 0 && lastMissed[o] <= b.Covered[o]: // they have expired since the report
 			case !isRetained || m.Seq > b.Covered[o]:
 				lost.Add(m)
 			}

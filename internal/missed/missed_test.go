@@ -33,8 +33,14 @@ func TestOnlyWhatNoSubscriberHasReadIsFetched(t *testing.T) {
 		{"a broadcast to named members", []Backlog{backlog("a", wire.DirectSeq+1)}, false, "[] 1"},
 		{"losses of two subscribers", []Backlog{losses, losses}, false, "[] 7"},
 	} {
-		if u := summarize(c.backlogs, c.mayRepeat)[o]; fmt.Sprint(u.Seqs, u.Lost) != c.want {
+		if u := summarize(c.backlogs, nil, c.mayRepeat)[o]; fmt.Sprint(u.Seqs, u.Lost) != c.want {
 			t.Errorf("%s: got %v, want %s", c.name, u, c.want)
+		}
+	}
+	marked := []Backlog{{Messages: []view.Message{{Epoch: 1, Missed: 2}}, Covered: Tops{o: 9}}}
+	for last, want := range map[uint64]uint64{0: 2, 9: 0, 10: 2} {
+		if got := summarize(marked, Tops{o: last}, false)[o].Lost; got != want {
+			t.Errorf("a report has covered 9, and the last missed broadcast is %d: %d are lost, want %d", last, got, want)
 		}
 	}
 	if got := covered([]Backlog{told, backlog("b")}, o); got != 0 {

@@ -34,6 +34,7 @@ func (in *intake) accept(now member.Time, b *broadcast) {
 		in.deliverContent(now, b, &c)
 	case o.overtaken:
 		b.delivered = true
+		o.missed = max(o.missed, b.seq)
 		in.miss(o.life(), 1)
 	case o.Base()+1 == b.seq:
 		in.deliverContent(now, b, &c)
@@ -145,6 +146,7 @@ func (in *intake) giveUp(now member.Time, o *origin, to uint64) {
 	o.RaiseTop(o.Base())
 	o.raiseFloor(to)
 	if missed > 0 {
+		o.missed = max(o.missed, to)
 		in.miss(o.life(), missed)
 		o.newsUntil = max(o.newsUntil, now.Add(lossNews))
 	}

@@ -29,10 +29,10 @@ type Unread struct {
 	Covered uint64
 }
 
-// EachLast calls visit with the last known number of each origin.
-func (dg *digests) EachLast(visit func(member.NodeID, member.Epoch, uint64)) {
+// EachLast calls visit with the last known number of each origin, and the last that this run has given up, or 0.
+func (dg *digests) EachLast(visit func(id member.NodeID, epoch member.Epoch, known, missed uint64)) {
 	for _, o := range dg.heard.origins {
-		visit(o.id, o.epoch, o.Top())
+		visit(o.id, o.epoch, o.Top(), o.missed)
 	}
 }
 

@@ -15,6 +15,7 @@ type origin struct {
 	epoch   member.Epoch
 	floor   uint64      // no broadcast up to this number is kept
 	expired uint64      // the highest number that was kept for its whole time (intake)
+	missed  uint64      // no broadcast above this number was reported as missed (intake)
 	cameAt  member.Time // when the last broadcast came or was given up (intake)
 
 	// kept is the number of its broadcasts in the window, unfinished ones included. They are linked
