@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -135,16 +136,16 @@ func TestOnlyASimulatedStartAfterACrashHasAMarker(t *testing.T) {
 // A program that reloads its data while it is cut off can still miss what is sent until it joins.
 func TestAMarkerFromBeforeTheJoinIsRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		markers := 0
+		var markers atomic.Int64
 		c := withSubscriber(t, 2, func(n *Node) {
-			n.Handle(t.Context(), "", func(_ context.Context, m Message) { markers += m.Missed })
+			n.Handle(t.Context(), "", func(_ context.Context, m Message) { markers.Add(int64(m.Missed)) })
 		})
 		c.Crash(1)
 		c.Partition([]int{1})
 		c.Start(1)
-		c.Await("the first marker", func() bool { return markers == 1 })
+		c.Await("the first marker", func() bool { return markers.Load() == 1 })
 		c.Heal()
-		c.Await("the second marker", func() bool { return markers == 2 })
+		c.Await("the second marker", func() bool { return markers.Load() == 2 })
 	})
 }
 

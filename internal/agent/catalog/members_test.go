@@ -19,7 +19,7 @@ type older struct {
 
 // Members implements Source.
 func (o older) Members() []hearsay.Member {
-	return slices.DeleteFunc(o.Source.Members(), func(m hearsay.Member) bool { return m.ID == o.without })
+	return slices.DeleteFunc(slices.Clone(o.Source.Members()), func(m hearsay.Member) bool { return m.ID == o.without })
 }
 
 // A member may join while the catalogue reads the member list, so the list may be out

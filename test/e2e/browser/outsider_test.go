@@ -37,7 +37,7 @@ func TestTheDashboardAsksForATokenOnlyOnPagesThatNeedOne(t *testing.T) {
 	for page, title := range map[string]string{"events": "Events", "facts": "KV store"} {
 		p.visit(page, title)
 		p.wait("the page asks for a token", asks)
-		p.click("#token [value=cancel]")
+		p.click("#token [name=cancel]")
 		p.shows(refusal)
 		p.visit("services", "web")
 		p.wait("the page does not ask", "!"+asks)
