@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hearsay-gossip/hearsay v0.0.0-20270105180347-077b994d0953
+	github.com/hearsay-gossip/hearsay v0.0.0-20270105183940-d72e168d6af1
 )
 
 require (

@@ -3,7 +3,7 @@ module github.com/hearsay-gossip/hearsay/discover/grpcdiscover
 go 1.26.0
 
 require (
-	github.com/hearsay-gossip/hearsay v0.0.0-20270105180347-077b994d0953
+	github.com/hearsay-gossip/hearsay v0.0.0-20270105183940-d72e168d6af1
 	google.golang.org/grpc v1.63.2
 )
 

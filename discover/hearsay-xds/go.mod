@@ -6,7 +6,7 @@ require (
 	github.com/alecthomas/kong v1.17.0
 	github.com/envoyproxy/go-control-plane v0.15.0
 	github.com/envoyproxy/go-control-plane/envoy v1.40.1-0.20261014170222-9c4befd3c419
-	github.com/hearsay-gossip/hearsay v0.0.0-20270105180347-077b994d0953
+	github.com/hearsay-gossip/hearsay v0.0.0-20270105183940-d72e168d6af1
 	google.golang.org/grpc v1.86.0
 	google.golang.org/protobuf v1.36.12
 )
