@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -71,6 +72,8 @@ func carry(t *testing.T, from, to *Transport, ip string) netip.AddrPort {
 	if err := from.Send(netip.AddrPortFrom(netip.MustParseAddr(ip), to.Addr().Port()), []byte("hello")); err != nil {
 		t.Fatal(err)
 	}
+	// If the datagram is lost, this fails one test, where a hang would stop all tests of the package.
+	defer time.AfterFunc(time.Minute, func() { _ = to.Close() }).Stop()
 	buf := make([]byte, 10)
 	n, sender, err := to.Receive(buf)
 	if err != nil || string(buf[:n]) != "hello" {
@@ -131,6 +134,8 @@ func TestALinkLocalSenderHasItsZoneAndCanBeAnswered(t *testing.T) {
 	onBothPaths(t, func(t *testing.T, open opener) {
 		isolate(t)
 		configure(t, "ip address add fe80::1/64 dev lo nodad")
+		// The kernel adds the route to a new address in the background, and drops datagrams to it until then.
+		configure(t, "ip route add local fe80::1 dev lo metric 1024")
 		a, b := open(t, "[::]:0"), open(t, "[::]:0")
 		for _, ip := range []string{"fe80::1%lo", "::1", "fe80::1%lo"} {
 			from := carry(t, a, b, ip)
