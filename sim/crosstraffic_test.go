@@ -16,7 +16,7 @@ import (
 func TestSmallMessagesPassAFloodOfLargeOnes(t *testing.T) {
 	testsize.Large(t)
 	t.Parallel()
-	const runs = 40
+	const runs = 200
 	slow := 0
 	for seed := range uint64(runs) {
 		if slowestSmallMessage(t, seed) > 12*time.Second {
@@ -24,7 +24,9 @@ func TestSmallMessagesPassAFloodOfLargeOnes(t *testing.T) {
 		}
 	}
 	t.Logf("%d slow runs", slow)
-	if slow > 7 { // about 5 % of all runs are slow, and a third without the extra retransmissions
+	// About 6 % of all runs are slow, and a third without the extra retransmissions. The limit is five standard
+	// deviations from both.
+	if slow > 30 {
 		t.Errorf("in %d of %d runs, a delivery takes more than 12 s", slow, runs)
 	}
 }
