@@ -352,8 +352,11 @@ func speak(t *rapid.T, tb testing.TB) {
 		"tick": func(t *rapid.T) {
 			now = max(now, m.Deadline())
 			step(t, Tick{})
+			if m.Deadline() <= now { // one part has given another something to send, after that part's turn
+				step(t, Tick{})
+			}
 			if m.Deadline() <= now {
-				t.Fatalf("called at %v, wants to be called at %v", now, m.Deadline())
+				t.Fatalf("called twice at %v, wants to be called at %v", now, m.Deadline())
 			}
 		},
 		"wait": func(t *rapid.T) {
