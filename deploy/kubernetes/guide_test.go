@@ -216,6 +216,9 @@ func (o *operator) playStatefulSet() {
 	o.removed = []string{"hearsay-3", "hearsay-4"}
 	o.run(o.scaleCommand() + " --set replicas=3")
 	o.wantWhole(members, "dark")
+	o.run(o.scaleCommand() + " --set replicas=0\nkubectl wait --for=delete pods -l app.kubernetes.io/instance=hearsay --timeout=5m")
+	o.run(o.scaleCommand() + " --set replicas=3")
+	o.wantWhole(members, "dark")
 
 	// The successors of all pods also get a new token.
 	blocks := o.section("keys.md", "Keys from files", 2)
