@@ -107,7 +107,8 @@ func (n *Node) After(d time.Duration, f func()) {
 const shutdownWait = 5500 * time.Millisecond
 
 // Shutdown stops the node gracefully: it leaves the cluster, saves the node's state and closes its sockets. It works
-// even if ctx has ended, so you can defer it. Unless the disk is slow, it takes at most six seconds.
+// even if ctx has ended, so you can defer it. Unless the disk is slow, it takes at most six seconds. Before that, it allows
+// up to 20 s to hand over the keys of any maps of package shard that are still open.
 //
 // The node refuses new requests, and waits up to 3.5 s for the handlers and the replies of the others. A handler that stops
 // its own node should therefore call Shutdown in a new goroutine. Shutdown does not wait for the handlers of messages and queries.
@@ -115,9 +116,11 @@ const shutdownWait = 5500 * time.Millisecond
 // Errors are those of [Node.Leave] and [Node.Close], and a second call returns [ErrClosed]. [ErrUndelivered] means
 // that the last writes, broadcasts or replies may be lost. To give them more time, first call [Node.Leave] with a later deadline.
 func (n *Node) Shutdown(ctx context.Context) error {
+	ctx = context.WithoutCancel(ctx)
+	errMaps := n.shards.close(ctx) // before the six seconds begin
 	driverOf(n).StopBy(time.Now().Add(shutdownWait))
-	_, err := n.Leave(context.WithoutCancel(ctx))
-	return errors.Join(err, n.Close())
+	_, err := n.Leave(ctx)
+	return errors.Join(errMaps, err, n.Close())
 }
 
 // SetMeta is short for n.Meta().Set; see [Meta.Set].

@@ -2,6 +2,7 @@ package hearsay
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -30,6 +31,7 @@ type shardSources struct {
 type shardSource struct {
 	open  context.Context
 	stats func() ShardStats
+	close func(context.Context) error
 }
 
 // update adds sources, removes those that have ended, and returns the others.
@@ -48,6 +50,18 @@ func (s *shardSources) read() (all []ShardStats) {
 	return all
 }
 
-func (inside) CountShard(ctx context.Context, n *Node, stats func() ShardStats) {
-	n.shards.update(shardSource{ctx, stats})
+// close hands the keys of all maps over, and closes them.
+func (s *shardSources) close(ctx context.Context) error {
+	open := s.update()
+	errs := make([]error, len(open))
+	var closing sync.WaitGroup
+	for i, source := range open {
+		closing.Go(func() { errs[i] = source.close(ctx) })
+	}
+	closing.Wait()
+	return errors.Join(errs...)
+}
+
+func (inside) AddShard(ctx context.Context, n *Node, stats func() ShardStats, closeMap func(context.Context) error) {
+	n.shards.update(shardSource{ctx, stats, closeMap})
 }

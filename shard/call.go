@@ -18,9 +18,14 @@ var errConflict = errors.New("the key has changed")
 // retry. A member has as many lanes for a shard as it has had concurrent writes to it.
 type lane struct{ id, seq uint64 }
 
+// takeLane returns a lane for a write, or nil if the member takes no more writes.
 func (h *host) takeLane(s *shard) *lane {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.self.Phase == gone {
+		return nil
+	}
+	h.writing++
 	if len(s.lanes) == 0 {
 		return &lane{id: randomID()}
 	}
@@ -29,10 +34,17 @@ func (h *host) takeLane(s *shard) *lane {
 	return l
 }
 
-func (h *host) returnLane(s *shard, l *lane) {
+// returnLane ends a write. If that may have reached two owners, the lane is not used again, so that both keep the receipt by
+// which a join recognizes it.
+func (h *host) returnLane(s *shard, l *lane, uncertain bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s.lanes = append(s.lanes, l)
+	if !uncertain {
+		s.lanes = append(s.lanes, l)
+	}
+	if h.writing--; h.self.Phase == gone {
+		h.notify()
+	}
 }
 
 // call has the owner of a key execute a request, and retries until an owner answers. With an error, it also reports whether
@@ -44,7 +56,10 @@ func (h *host) call(ctx context.Context, q request) (_ response, uncertain bool,
 	s, deadline := h.shardOf(q.key), time.Now().Add(callTimeout)
 	if q.op != opGet {
 		l := h.takeLane(s)
-		defer h.returnLane(s, l)
+		if l == nil {
+			return response{}, false, ErrClosed
+		}
+		defer func() { h.returnLane(s, l, uncertain) }()
 		l.seq++
 		q.lane, q.seq = l.id, l.seq
 	}

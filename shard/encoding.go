@@ -151,7 +151,7 @@ var replicaCodec = codec[*replica]{
 			b = appendNumbers(appendID(b, writer), n)
 		}
 		for lane, last := range r.receipts {
-			b = appendNumbers(appendID(b, lane), last.seq, last.written)
+			b = appendNumbers(appendID(appendID(b, lane), last.Writer), last.N, last.seq, last.written)
 		}
 		for key, record := range r.records {
 			b = appendString(appendString(b, key), string(record))
@@ -167,7 +167,7 @@ var replicaCodec = codec[*replica]{
 		}
 		for ; lanes > 0 && in.err == nil; lanes-- {
 			lane := in.id()
-			r.receipts[lane] = receipt{in.number(), in.number()}
+			r.receipts[lane] = receipt{dot{in.id(), in.number()}, in.number(), in.number()}
 		}
 		for ; keys > 0 && in.err == nil; keys-- {
 			r.set(in.own(), record(in.own()))

@@ -8,7 +8,7 @@ import (
 
 func exampleChange() change {
 	d := dot{Writer: 1, N: 2}
-	return change{d, "k", recordOf(version{d, 3, 4, "v"}), 5, receipt{6, 7}}
+	return change{receipt{d, 6, 7}, "k", recordOf(version{d, 3, 4, "v"}), 5}
 }
 
 // The encodings are part of the protocol between releases.
@@ -19,7 +19,7 @@ func TestEncodingsAreStable(t *testing.T) {
 	checkEncoding(t, requestCodec, requests{1, []request{{5, 2, opSwap, "k", "t", "v", term{8, 5}}}}, one+five+"0202"+"016b"+"0174"+"0176"+five+"08")
 	checkEncoding(t, responseCodec, []response{{statusFull, "t", "v"}}, "0105"+"0174"+"0176")
 	checkEncoding(t, batchCodec, batch{1, []part{{9, term{8, 5}, []change{exampleChange()}}}}, one+five+"080901"+one+five+"020607"+"016b"+record)
-	checkEncoding(t, replicaCodec, state, "010101"+one+"02"+five+"0607"+"016b"+record)
+	checkEncoding(t, replicaCodec, state, "010101"+one+"02"+five+one+"020607"+"016b"+record)
 }
 
 func checkEncoding[T any](t *testing.T, c codec[T], value T, want string) {

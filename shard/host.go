@@ -48,6 +48,7 @@ type host struct {
 	layout    *layout
 	bereaved  bool  // some member has gone that may have had keys
 	bytes     int64 // of all shards
+	writing   int   // calls of this member that have a lane
 	snapshots map[uint64]*snapshot
 	awake     time.Time // when the process was last seen to run
 	obstacle  obstacle
@@ -91,7 +92,7 @@ func startHost(node *hearsay.Node, name string, opts settings, merge func([]vers
 	h.methods = newMethods(h.topic())
 	h.handleMethods()
 	go h.followMembers(node.SelectedEvents(h.ctx, nil))
-	door.CountShard(ctx, node, h.stats)
+	door.AddShard(ctx, node, h.stats, h.closeForLeave)
 	go h.join()
 	go h.claimShards()
 	go h.maintain()

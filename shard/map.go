@@ -18,6 +18,7 @@ import (
 type Map[V any] struct {
 	host  *host
 	codec typed.Codec[V]
+	whole typed.Codec[V] // decodes values that will be encoded again
 	merge func(earlier, later V) V
 }
 
@@ -36,9 +37,9 @@ func Open[V any](ctx context.Context, node *hearsay.Node, name string, opts Opti
 	if errors.Is(node.Send(ctx, member.NodeID{}, name, make([]byte, messageMax)), hearsay.ErrSize) {
 		return nil, fmt.Errorf("%w: the node's MaxMessageSize is below %d", ErrOptions, messageMax)
 	}
-	m := &Map[V]{codec: opts.Codec, merge: opts.Merge}
+	m := &Map[V]{codec: opts.Codec, whole: opts.Codec, merge: opts.Merge}
 	if m.codec == nil {
-		m.codec = jsonCodec[V]{}
+		m.codec, m.whole = jsonCodec[V]{}, wholeJSONCodec[V]{}
 	}
 	var err error
 	m.host, err = startHost(node, name, opts.settings(), m.mergeEncoded)
@@ -51,7 +52,7 @@ func Open[V any](ctx context.Context, node *hearsay.Node, name string, opts Opti
 // Get returns the value of a key, and whether the key exists. Errors: [ErrUnavailable], [ErrTooLarge], [ErrClosed],
 // [typed.ErrDecode], and that of the context.
 func (m *Map[V]) Get(ctx context.Context, key string) (value V, found bool, err error) {
-	value, version, err := m.read(ctx, key)
+	value, version, err := m.read(ctx, key, m.codec)
 	return value, version != "", m.describe("get", false, err)
 }
 
@@ -71,7 +72,7 @@ func (m *Map[V]) Delete(ctx context.Context, key string) error {
 
 // Update replaces the value of a key with the result of f, and returns the new value. If another write comes between the read and
 // the write, f runs again with the newer value, so it should have no side effects. It runs in the caller's goroutine.
-// If the key's owner is suspected during the call, both it and its successor may apply f. Merge then finds the effect in both of its values, so
+// If the key's owner is suspected during the call, both it and its successor may apply f to different values. Merge then finds the effect in both of its values, so
 // prefer a Merge for which that is harmless, such as a maximum or a union. A maximum does not suit a counter, because it
 // drops the increments of one side of a partition.
 //
@@ -81,7 +82,7 @@ func (m *Map[V]) Update(ctx context.Context, key string, f func(value V, found b
 	everUncertain := false
 	for conflicts := 0; ; conflicts++ {
 		began := time.Now()
-		value, version, err := m.read(ctx, key)
+		value, version, err := m.read(ctx, key, m.whole)
 		if err == nil {
 			value, err = f(value, version != "")
 		}
@@ -106,7 +107,7 @@ func (m *Map[V]) Update(ctx context.Context, key string, f func(value V, found b
 // member must not make the others unready. Errors: [ErrClosed], and that of the context.
 func (m *Map[V]) WaitSettled(ctx context.Context) error { return m.host.waitSettled(ctx) }
 
-// Close hands this member's keys over to the others, and closes the map. Call it before the node shuts down. Calls keep working during
+// Close hands this member's keys over to the others, and closes the map. The node's Leave and Shutdown do that for a map that is still open. Calls keep working during
 // the hand-over. If ctx has already ended, as that of a signal has, Close allows the hand-over 20 s.
 //
 // The map is closed whatever the result. The error wraps [ErrLastCopy] if keys were left when ctx ended or the node stopped, or if no member
@@ -135,12 +136,12 @@ func (m *Map[V]) Locate(key string) []member.NodeID { return m.host.locate(key) 
 func (m *Map[V]) Stats() hearsay.ShardStats { return m.host.stats() }
 
 // read returns the value of a key and its version, which is empty if the key is missing.
-func (m *Map[V]) read(ctx context.Context, key string) (value V, version string, err error) {
+func (m *Map[V]) read(ctx context.Context, key string, codec typed.Codec[V]) (value V, version string, err error) {
 	r, _, err := m.host.call(ctx, request{op: opGet, key: key})
 	if err != nil || r.version == "" {
 		return value, "", err
 	}
-	decoded, err := m.codec.Decode([]byte(r.value))
+	decoded, err := codec.Decode([]byte(r.value))
 	if err != nil {
 		return value, "", fmt.Errorf("%w: %w", typed.ErrDecode, err)
 	}
@@ -161,7 +162,7 @@ func (m *Map[V]) write(ctx context.Context, q request, value V) (uncertain bool,
 func (m *Map[V]) mergeEncoded(versions []version) (string, error) {
 	var merged V
 	for i, v := range versions {
-		value, err := m.codec.Decode([]byte(v.value))
+		value, err := m.whole.Decode([]byte(v.value))
 		if err != nil {
 			return "", err
 		}

@@ -20,7 +20,8 @@ const (
 	heirPatience = 5 * time.Second
 	// closeTimeout leaves time for the shutdown of the node within the 30 s that Kubernetes allows.
 	closeTimeout = 20 * time.Second
-	// farewellTimeout bounds the wait for peers to hear that the map is closed. They also learn it from the metadata.
+	// farewellTimeout bounds the wait for writes in progress, and for peers to hear that the map is closed. They also
+	// learn it from the metadata.
 	farewellTimeout = time.Second
 )
 
@@ -129,6 +130,26 @@ func (h *host) close(ctx context.Context) error {
 		<-h.closed
 		return h.closeErr
 	}
+	return h.closeOnce(ctx)
+}
+
+// closeForLeave closes the map because its node is about to leave. If the program is closing it already, the program gets
+// the result.
+func (h *host) closeForLeave(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
+	defer cancel()
+	if !h.closing.Swap(true) {
+		return h.closeOnce(ctx)
+	}
+	select {
+	case <-h.closed:
+	case <-ctx.Done():
+		h.stop()
+	}
+	return nil
+}
+
+func (h *host) closeOnce(ctx context.Context) error {
 	defer close(h.closed)
 	if ctx.Err() != nil { // it is that of a signal
 		var cancel context.CancelFunc
@@ -143,7 +164,7 @@ func (h *host) close(ctx context.Context) error {
 	h.enter(gone)
 	farewell, cancel := context.WithTimeout(ctx, farewellTimeout)
 	defer cancel()
-	h.await(farewell, h.allTold)
+	h.await(farewell, func() bool { return h.allTold() && h.writing == 0 })
 	h.stop()
 
 	h.mu.Lock()

@@ -81,15 +81,17 @@ func (r record) unexpired(now uint64) record {
 }
 
 // receipt records the last write of a lane that a shard has applied; see [lane].
-type receipt struct{ seq, written uint64 }
+type receipt struct {
+	dot
+	seq, written uint64
+}
 
 // change replaces the record of one key.
 type change struct {
-	dot
+	receipt
 	key    string
 	record record
-	lane   uint64 // 0 for an expiry, which needs no receipt
-	receipt
+	lane   uint64 // 0 for an expiry, whose receipt is not kept
 }
 
 // keyOverhead is about what a key takes in a Go map, beside its bytes and those of its record.
@@ -152,6 +154,7 @@ func (r *replica) join(other *replica) {
 		*r = *other
 		return
 	}
+	repeated := r.joinReceipts(other)
 	for key, ours := range r.records {
 		if _, both := other.records[key]; !both {
 			r.set(key, joinRecords(ours, "", r.seen, other.seen))
@@ -165,11 +168,45 @@ func (r *replica) join(other *replica) {
 	for writer, n := range other.seen {
 		r.seen[writer] = max(r.seen[writer], n)
 	}
-	for lane, theirs := range other.receipts {
-		if theirs.seq > r.receipts[lane].seq {
-			r.receipts[lane] = theirs
+	for _, d := range repeated {
+		if key, found := r.keyOf(d); found {
+			r.set(key, recordOf(slices.DeleteFunc(r.records[key].versions(nil), func(v version) bool { return v.dot == d })...))
 		}
 	}
+}
+
+// joinReceipts keeps the later receipt of each lane. If the two copies have applied one write under different dots, it returns the
+// dots whose values must go: the later one, and also the earlier one if either copy has replaced or deleted the value since.
+func (r *replica) joinReceipts(other *replica) (repeated []dot) {
+	for lane, theirs := range other.receipts {
+		ours := r.receipts[lane]
+		switch {
+		case theirs.seq > ours.seq:
+			r.receipts[lane] = theirs
+		case theirs.seq == ours.seq && theirs.dot != ours.dot:
+			_, weHave := r.keyOf(ours.dot)
+			_, theyHave := other.keyOf(theirs.dot)
+			earlier, later := ours, theirs
+			if cmp.Or(cmp.Compare(theirs.written, ours.written), cmp.Compare(theirs.Writer, ours.Writer)) < 0 {
+				earlier, later = theirs, ours
+			}
+			r.receipts[lane], repeated = earlier, append(repeated, later.dot)
+			if !weHave || !theyHave {
+				repeated = append(repeated, earlier.dot)
+			}
+		}
+	}
+	return repeated
+}
+
+// keyOf returns the key that has the value of a dot. It visits all keys.
+func (r *replica) keyOf(d dot) (key string, found bool) {
+	for key, record := range r.records {
+		if slices.ContainsFunc(record.versions(make([]version, 0, 2)), func(v version) bool { return v.dot == d }) {
+			return key, true
+		}
+	}
+	return "", false
 }
 
 // joinRecords keeps the versions that both sides have, and those that one side has never seen.

@@ -128,7 +128,7 @@ func (h *host) execute(s *shard, q request) (status, record) {
 	}
 	now := nowMicros()
 	old := h.expire(s, q.key, now)
-	c := change{key: q.key, lane: q.lane, receipt: receipt{q.seq, now}}
+	c := change{key: q.key, lane: q.lane, receipt: receipt{seq: q.seq, written: now}}
 	switch {
 	case q.op == opGet:
 		return statusOK, old

@@ -12,6 +12,8 @@ const (
 	upkeepInterval = 5 * time.Second
 	// receiptLife exceeds callTimeout by far, since the clocks of members may differ.
 	receiptLife = 10 * time.Minute
+	// receiptsKept is how many receipts a shard keeps however old they are, for the end of a long partition.
+	receiptsKept = 256
 	// freezeLimit is about the shortest silence after which a member is suspected. A false alarm costs one claim.
 	freezeLimit = time.Second
 	// stallPatience is longer than it takes to detect a crash, and than a request that hangs takes to fail.
@@ -64,7 +66,9 @@ func (h *host) sweep(s *shard) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	now := nowMicros()
-	maps.DeleteFunc(s.receipts, func(_ uint64, r receipt) bool { return r.written+uint64(receiptLife.Microseconds()) < now })
+	if len(s.receipts) > receiptsKept {
+		maps.DeleteFunc(s.receipts, func(_ uint64, r receipt) bool { return r.written+uint64(receiptLife.Microseconds()) < now })
+	}
 	if s.lead == nil || s.expiry == 0 || s.expiry > now {
 		return
 	}

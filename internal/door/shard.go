@@ -7,7 +7,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/hinge"
 )
 
-// CountShard makes [hearsay.Node.Stats] include the numbers of a map of package shard, until ctx ends.
-func CountShard(ctx context.Context, n *hearsay.Node, stats func() hearsay.ShardStats) {
-	hinge.Open(n).CountShard(ctx, n, stats)
+// AddShard tells a node of a map of package shard, which is open until ctx ends. [hearsay.Node.Stats] then includes its
+// numbers, and [hearsay.Node.Leave] closes it.
+func AddShard(ctx context.Context, n *hearsay.Node, stats func() hearsay.ShardStats, closeMap func(context.Context) error) {
+	hinge.Open(n).AddShard(ctx, n, stats, closeMap)
 }

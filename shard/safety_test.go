@@ -1,0 +1,138 @@
+package shard_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/shard"
+	"github.com/hearsay-gossip/hearsay/typed"
+)
+
+func TestShutdownHandsOverAMapThatIsStillOpen(t *testing.T) {
+	withFleet(t, 6, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		f.fill(50, "v")
+		for i := 5; i > 0; i-- {
+			if err := f.Node(i).Shutdown(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for k := range 50 {
+			f.expect(0, fmt.Sprint(k), "v")
+		}
+		wantError(t, f.Node(0).Shutdown(t.Context()), shard.ErrLastCopy, false)
+	})
+}
+
+func TestLeaveHandsOverAMapThatIsStillOpen(t *testing.T) {
+	withFleet(t, 1, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		f.put(0, "k", "v")
+		_, err := f.Node(0).Leave(t.Context())
+		wantError(t, err, shard.ErrLastCopy, false)
+	})
+}
+
+func TestCloseLetsWritesInProgressFinish(t *testing.T) {
+	withFleet(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		var writers sync.WaitGroup
+		for k := range 10 {
+			writers.Go(func() {
+				var err error
+				for err == nil {
+					err = f.at(0).Put(context.Background(), fmt.Sprint(k), "v")
+					time.Sleep(time.Microsecond)
+				}
+				if !errors.Is(err, shard.ErrClosed) || errors.Is(err, shard.ErrUncertain) {
+					t.Errorf("a write ended with %v, want only ErrClosed", err)
+				}
+			})
+		}
+		if err := f.at(0).Close(t.Context()); err != nil {
+			t.Error(err)
+		}
+		writers.Wait()
+	})
+}
+
+// The owner applies a write and is cut off before it can answer, so the caller repeats the write at the next owner.
+func TestWriteThatReachesTwoOwnersCountsOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		then func(f *fleet, caller int)
+		cut  time.Duration
+		want string
+	}{
+		"kept":             {func(*fleet, int) {}, time.Minute, "v"},
+		"overwritten":      {func(f *fleet, caller int) { f.put(caller, "k", "w") }, time.Minute, "w"},
+		"deleted":          {func(f *fleet, caller int) { f.remove(caller, "k") }, time.Minute, ""},
+		"deleted long ago": {func(f *fleet, caller int) { f.remove(caller, "k") }, time.Hour, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+				owner := f.homes("k")[0]
+				caller := f.others(owner)[0]
+				f.SetLatency(10 * time.Millisecond)
+				var writer sync.WaitGroup
+				writer.Go(func() { f.put(caller, "k", "v") })
+				time.Sleep(5 * time.Millisecond) // the request is on its way, and still arrives
+				f.Partition([]int{owner})
+				writer.Wait()
+				if f.at(owner).Stats().Keys != 1 {
+					t.Fatal("the first owner has not got the write")
+				}
+				c.then(f, caller)
+				time.Sleep(c.cut)
+				f.Heal()
+				f.settle()
+				f.expect(owner, "k", c.want)
+			})
+		})
+	}
+}
+
+func TestOlderProgramDoesNotEraseANewerField(t *testing.T) {
+	type older struct{ Hits int }
+	type newer struct {
+		Hits int
+		Plan string `json:",omitzero"`
+	}
+	synctest.Test(t, func(t *testing.T) {
+		ctx, c := t.Context(), hearsaytest.New(t, hearsaytest.Options{Nodes: 2})
+		before, errBefore := shard.Open(ctx, c.Node(0), "m", shard.Options[older]{Merge: shard.Later[older]})
+		after, errAfter := shard.Open(ctx, c.Node(1), "m", shard.Options[newer]{Merge: shard.Later[newer]})
+		if err := errors.Join(errBefore, errAfter); err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(after.Put(ctx, "paid", newer{1, "paid"}), after.Put(ctx, "free", newer{Hits: 1})); err != nil {
+			t.Fatal(err)
+		}
+		count := func(v older, _ bool) (older, error) { return older{v.Hits + 1}, nil }
+
+		_, err := before.Update(ctx, "paid", count)
+		wantError(t, err, typed.ErrDecode, false)
+		if got, _, err := before.Get(ctx, "paid"); got.Hits != 1 || err != nil {
+			t.Errorf("Get = %v, %v; want the known field", got, err)
+		}
+		if got, err := before.Update(ctx, "free", count); got.Hits != 2 || err != nil {
+			t.Errorf("Update of a value without the new field = %v, %v", got, err)
+		}
+
+		key := "a"
+		for before.Locate(key)[0] != c.Node(0).Self().ID {
+			key += "a"
+		}
+		c.Partition([]int{0})
+		time.Sleep(time.Minute)
+		if err := errors.Join(before.Put(ctx, key, older{1}), after.Put(ctx, key, newer{2, "paid"})); err != nil {
+			t.Fatal(err)
+		}
+		c.Heal()
+		time.Sleep(time.Minute)
+		_, _, err = after.Get(ctx, key) // the older program would merge the two values
+		wantError(t, err, typed.ErrDecode, false)
+	})
+}
