@@ -106,8 +106,11 @@ func (s *apiServer) testEverySetting(t *testing.T) {
 		if !known {
 			t.Fatalf("%s: no specimen of type %s", name, kind)
 		}
-		if name == "acl" { // the chart checks it
+		switch name { // the chart checks these
+		case "acl":
 			value = [3]string{"log", "log", "log"}
+		case "require-token": // it excludes http-read-networks
+			value = [3]string{"false", "false", "false"}
 		}
 		file += fmt.Sprintf("  %s: %s\n", name, value[0])
 		flags = append(flags, fmt.Sprintf("--set=settings.%s=%s", name, value[1]))
