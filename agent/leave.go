@@ -3,12 +3,16 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/internal/settle"
 )
 
 // sayGoodbye leaves for a stop. It fails only if data is lost: that on the disk is sent after the next start.
@@ -25,7 +29,37 @@ func (a *Agent) sayGoodbye() error {
 
 // AwaitOtherCopy lets the HTTP interface refuse a leave that would abandon data; see door.Inside.AwaitOtherCopy.
 func (s surface) AwaitOtherCopy(ctx context.Context) (resume func(), err error) {
+	if err := s.awaitOtherDisk(ctx); err != nil {
+		return nil, err
+	}
 	return door.Inside.AwaitOtherCopy(ctx, s.node)
+}
+
+// otherDiskWait is the part of a leave's five seconds for which it waits for another member's disk.
+const otherDiskWait = 3 * time.Second
+
+// awaitOtherDisk returns [hearsay.ErrUndelivered] if live members have disks, and none of these saves a new record. This agent's
+// disk may then be the only one with the latest writes, whoever has made them.
+func (a *Agent) awaitOtherDisk(ctx context.Context) error {
+	if a.cfg.DataDir == "" || !a.hasPeers() || a.node.Stats().Shared.Bytes == 0 {
+		return nil
+	}
+	goal := settle.Goal{Copies: 2, Wait: otherDiskWait}
+	if a.disk.failure() != "" {
+		goal.Copies = 1
+	}
+	probe := records.Expect(records.Leaves.Facts(a.node), goal)
+	_, _ = probe.Facts.Put(ctx, a.node.Self().ID.String(), "") // in a full store, the wait is for the earlier writes
+	result, _, _ := probe.Wait(ctx, nil)                       // only the default goal has an error
+	if result.Err != nil && result.Disks < goal.Copies && a.hasPeers() {
+		return fmt.Errorf("saving the data on another member's disk: %w", hearsay.ErrUndelivered)
+	}
+	return nil
+}
+
+// hasPeers reports whether another member is available.
+func (a *Agent) hasPeers() bool {
+	return slices.ContainsFunc(a.node.AvailableMembers(), func(m hearsay.Member) bool { return !m.Self })
 }
 
 // withdrawAfter is how long the services of a stopping agent stay in discovery while its goodbye waits for unsent data.

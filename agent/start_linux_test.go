@@ -1,15 +1,21 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
+	"time"
 
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // smallDisk mounts a file system of its own, which needs root.
@@ -93,6 +99,57 @@ func TestRunReportsAFullDiskAfterALeave(t *testing.T) {
 	if !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("the last save: %v, want a full disk", err)
 	}
+}
+
+func TestAStopOnAFullDiskFailsUnlessAnotherMemberHasTheData(t *testing.T) {
+	for name, want := range map[string]error{"alone": syscall.ENOSPC, "with a peer": nil} {
+		t.Run(name, func(t *testing.T) {
+			dir, _ := smallDisk(t)
+			key := secret(t)
+			cfg := config("a", key)
+			cfg.DataDir = filepath.Join(dir, "data")
+			if want == nil {
+				cfg.Seeds = []string{gossipOf(start(t, config("peer", key)))}
+			}
+			ctx, stopping := context.WithCancel(t.Context())
+			err := Run(ctx, cfg, func(a *Agent) {
+				defer stopping()
+				must(t, a.node.WaitReady(ctx))
+				_ = os.WriteFile(filepath.Join(dir, "filler"), make([]byte, 2<<20), 0o600) // it does not fit
+				if _, err := a.Node().Facts("").Put(ctx, "unsaved", string(make([]byte, 256<<10))); !errors.Is(err, hearsay.ErrUnsaved) {
+					t.Errorf("Put = %v, want ErrUnsaved", err)
+				}
+			})
+			if !errors.Is(err, want) {
+				t.Errorf("Run = %v, want %v", err, want)
+			}
+		})
+	}
+}
+
+func TestALeaveIsRefusedWhileNoOtherDiskTakesTheData(t *testing.T) {
+	testsize.Medium(t)
+	dir, _ := smallDisk(t)
+	key := secret(t)
+	onFullDisk, cfg := config("peer", key), config("a", key)
+	onFullDisk.DataDir = filepath.Join(dir, "data")
+	peer := start(t, onFullDisk)
+	cfg.Seeds, cfg.DataDir = []string{gossipOf(peer)}, t.TempDir()
+	a := start(t, cfg)
+	must(t, a.node.WaitReady(t.Context()))
+	filler := filepath.Join(dir, "filler")
+	_ = os.WriteFile(filler, make([]byte, 2<<20), 0o600) // it does not fit
+	must(t, clientOf(t, a).Put(t.Context(), "order", make([]byte, 64<<10), client.Terms{}))
+	if _, err := clientOf(t, a).Leave(t.Context()); client.ReasonOf(err) != api.ReasonOnlyCopy {
+		t.Fatalf("Leave = %v, want a refusal", err)
+	}
+
+	must(t, os.Remove(filler), peer.disk.facts.Flush(t.Context()))
+	must(t, launch.Await(t.Context(), patience, 100*time.Millisecond, func() error { // a has to hear that the disk works again
+		_, err := clientOf(t, a).Leave(t.Context())
+		return err
+	}))
+	stop(t, peer)
 }
 
 func TestADataDirectoryInMemoryIsAProblem(t *testing.T) {

@@ -63,6 +63,11 @@ func (c *catalogue) change(r *http.Request, may, call func(*catalog.Catalog) err
 	if err := c.apply(may, call); err != nil {
 		return err
 	}
+	return c.awaitSave(r)
+}
+
+// awaitSave returns when all changes of this agent's services are on disk.
+func (c *catalogue) awaitSave(r *http.Request) error {
 	revision := c.Revision()
 	if c.save == nil || revision <= c.saved.Load() {
 		return nil

@@ -182,8 +182,8 @@ func (h *consulACL) revoke(kind string) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		mayBeElsewhere := h.staleness().Age > 0 || federation.IsForwarded(r) // another datacenter may have records of its own
 		receipt, err := h.cfg.Tokens.Revoke(r.Context(), kind, r.PathValue("id"), mayBeElsewhere)
-		if errors.Is(err, acl.ErrNotFound) { // Nomad takes Consul's text for success
-			return refuse(http.StatusNotFound, api.ReasonUnknownACL, "Cannot find "+acl.Noun(kind)+" to delete")
+		if errors.Is(err, acl.ErrNotFound) { // Nomad takes Consul's text for success, so an earlier revocation must be saved by now
+			return cmp.Or(h.confirm(w, r), refuse(http.StatusNotFound, api.ReasonUnknownACL, "Cannot find "+acl.Noun(kind)+" to delete"))
 		}
 		if err != nil {
 			return err

@@ -161,10 +161,11 @@ func (h *consulQueries) put(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *consulQueries) delete(w http.ResponseWriter, r *http.Request) error {
-	if err := h.cfg.Queries.Delete(r.Context(), r.PathValue("id"), mayWriteQuery(r)); err != nil {
+	err := h.cfg.Queries.Delete(r.Context(), r.PathValue("id"), mayWriteQuery(r))
+	if err != nil && !errors.Is(err, storedquery.ErrNotFound) {
 		return err
 	}
-	return h.confirm(w, r)
+	return cmp.Or(h.confirm(w, r), err) // a query may be missing only because of a deletion that is still unsaved
 }
 
 func mayWriteQuery(r *http.Request) func(name string) error {

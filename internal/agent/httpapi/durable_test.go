@@ -2,12 +2,14 @@ package httpapi
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -16,6 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -135,6 +138,35 @@ func TestARepeatedDeletionFailsWhileTheFirstIsOnNoDisk(t *testing.T) {
 	})
 }
 
+func TestARepeatedDeletionOfARecordFailsWhileTheFirstIsOnNoDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all, dirs := agentsWithDisks(t, "d")
+		cfg := all[0].cfg
+		node := cfg.Node.(*hearsay.Node)
+		cfg.Queries = withFallback(node, cfg.Catalog)
+		cfg.Tokens = tokens.New(tokens.Config{
+			Node: node, Mode: tokens.Enforce, Logger: discard, Loaded: func() error { return nil }, Save: func(context.Context) error { return nil },
+		})
+		go cfg.Tokens.Run(t.Context())
+		s := New(cfg)
+		defer func() { check(t, s.Shutdown(t.Context())) }()
+		s.SetToken(master)
+		time.Sleep(time.Second)
+		var token api.ACLToken
+		var query struct{ ID string }
+		w, _, _ := timed(t, s, "PUT /v1/acl/token?token="+master, "{}")
+		check(t, json.Unmarshal(w.Body.Bytes(), &token))
+		w, _, _ = timed(t, s, "POST /v1/query?token="+master, `{"Name": "q", "Service": {"Service": "web"}}`)
+		check(t, json.Unmarshal(w.Body.Bytes(), &query))
+		breakDisk(t, dirs[0])
+		for _, path := range slices.Repeat([]string{"/v1/acl/token/" + token.AccessorID, "/v1/query/" + query.ID}, 2) {
+			if w, _, _ := timed(t, s, "DELETE "+path+"?token="+master, ""); w.Header().Get(api.ReasonHeader) != string(api.ReasonUnsaved) {
+				t.Errorf("%s: %d %s", path, w.Code, w.Body)
+			}
+		}
+	})
+}
+
 func TestARegistrationThatCannotBeSavedFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all, _ := agentsWithDisks(t, "-")
@@ -154,6 +186,8 @@ func TestARegistrationThatCannotBeSavedFails(t *testing.T) {
 			{"PUT /v1/agent/check/fail/service:db", "", 500},
 			{"PUT /v1/agent/service/maintenance/db?enable=true", "", 500},
 			{"PUT /v1/agent/service/deregister/db", "", 500},
+			{"PUT /v1/agent/service/deregister/db", "", 500},
+			{"PUT /v1/agent/check/deregister/service:db", "", 500},
 		} {
 			w, warnings, _ := timed(t, s, c.request, c.body)
 			isUnsaved := w.Header().Get(api.ReasonHeader) == string(api.ReasonUnsaved)

@@ -40,7 +40,7 @@ func awaitOtherCopy(ctx context.Context, agent Agent) (resume func(), err error)
 	resume, err = agent.AwaitOtherCopy(ctx)
 	if errors.Is(err, hearsay.ErrUndelivered) {
 		return nil, refuse(http.StatusConflict, api.ReasonOnlyCopy, err.Error()+
-			"; the agent keeps running: repeat the leave when it reaches another member, or abandon the data with hearsay leave --force")
+			"; the agent keeps running: repeat the leave when it reaches another member whose disk works, or abandon the data with hearsay leave --force")
 	}
 	return resume, err
 }
