@@ -16,7 +16,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
-// The benchmarks run three members in one process, on loopback and with encryption. Values have 100 bytes.
+// The benchmarks run three members in one process, on loopback and with encryption. Values have 100 bytes by default.
 
 var benchValue = strings.Repeat("x", 100)
 
@@ -95,6 +95,23 @@ func BenchmarkUpdate(b *testing.B) {
 		_, err := m.Update(b.Context(), key, func(value string, _ bool) (string, error) { return value, nil })
 		return err
 	})
+}
+
+// BenchmarkLargeValues writes a value and reads it at another member, with 16 callers.
+func BenchmarkLargeValues(b *testing.B) {
+	maps := benchMaps(b)
+	for _, size := range []int{5_000, 50_000} {
+		b.Run(strconv.Itoa(size), func(b *testing.B) {
+			b.ReportAllocs()
+			value := strings.Repeat("x", size)
+			spread(b, maps, 16, b.N, func(m *shard.Map[string], i int) error {
+				key := strconv.Itoa(i % 100)
+				errPut := m.Put(b.Context(), key, value)
+				_, _, errGet := maps[(i+1)%len(maps)].Get(b.Context(), key)
+				return errors.Join(errPut, errGet)
+			})
+		})
+	}
 }
 
 // BenchmarkMemory reports the heap for one copy of a key, and what Stats counts for it.

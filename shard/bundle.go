@@ -55,7 +55,7 @@ func (h *host) sendBundled(ctx context.Context, p *peer, q request, timeout time
 	}
 	i := len(b.all)
 	b.all = append(b.all, q)
-	b.bytes += len(q.key) + len(q.version) + len(q.value) + keyOverhead
+	b.bytes += q.size()
 	if b.bytes >= messageBytes {
 		h.launch(p)
 	}

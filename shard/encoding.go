@@ -3,6 +3,7 @@ package shard
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 	"strings"
 )
 
@@ -80,7 +81,11 @@ func (c codec[T]) Decode(b []byte) (T, error) {
 
 var requestCodec = codec[requests]{
 	func(b []byte, r requests) []byte {
-		b = appendID(b, r.to)
+		size := 0
+		for _, q := range r.all {
+			size += q.size()
+		}
+		b = appendID(slices.Grow(b, size), r.to)
 		for _, q := range r.all {
 			b = appendNumbers(appendID(b, q.lane), q.seq, uint64(q.op))
 			b = appendString(appendString(appendString(b, q.key), q.version), q.value)
@@ -117,7 +122,13 @@ var responseCodec = codec[[]response]{
 
 var batchCodec = codec[batch]{
 	func(b []byte, all batch) []byte {
-		b = appendID(b, all.to)
+		size := int64(0)
+		for _, p := range all.parts {
+			for _, c := range p.changes {
+				size += c.size()
+			}
+		}
+		b = appendID(slices.Grow(b, int(size)), all.to)
 		for _, p := range all.parts {
 			b = appendNumbers(appendID(b, p.term.Run), p.term.N, uint64(p.shard), uint64(len(p.changes)))
 			for _, c := range p.changes {
@@ -175,9 +186,3 @@ var replicaCodec = codec[*replica]{
 		return r
 	},
 }
-
-// rawCodec passes bytes as they are.
-type rawCodec struct{}
-
-func (rawCodec) Encode(b []byte) ([]byte, error) { return b, nil }
-func (rawCodec) Decode(b []byte) ([]byte, error) { return b, nil }

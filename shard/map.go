@@ -37,10 +37,8 @@ func Open[V any](ctx context.Context, node *hearsay.Node, name string, opts Opti
 	if errors.Is(node.Send(ctx, member.NodeID{}, name, make([]byte, messageMax)), hearsay.ErrSize) {
 		return nil, fmt.Errorf("%w: the node's MaxMessageSize is below %d", ErrOptions, messageMax)
 	}
-	m := &Map[V]{codec: opts.Codec, whole: opts.Codec, merge: opts.Merge}
-	if m.codec == nil {
-		m.codec, m.whole = jsonCodec[V]{}, wholeJSONCodec[V]{}
-	}
+	m := &Map[V]{merge: opts.Merge}
+	m.codec, m.whole = opts.codecs()
 	var err error
 	m.host, err = startHost(node, name, opts.settings(), m.mergeEncoded)
 	if err != nil {

@@ -291,7 +291,7 @@ func TestFullMemberRefusesOnlyGrowth(t *testing.T) {
 
 func TestLargestValuesAreHandedOver(t *testing.T) {
 	withFleet(t, 2, shard.Options[string]{}, func(t *testing.T, f *fleet) {
-		largest := strings.Repeat("x", shard.ValueMax-len(`""`))
+		largest := strings.Repeat("x", shard.ValueMax)
 		wantError(t, f.at(0).Put(t.Context(), "k", largest+"x"), shard.ErrTooLarge, false)
 		wantError(t, f.at(0).Put(t.Context(), strings.Repeat("k", shard.KeyMax+1), "v"), shard.ErrTooLarge, false)
 		f.fill(10, largest)

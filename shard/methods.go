@@ -57,9 +57,9 @@ func newMethods(prefix string) methods {
 	declare(&m.fetch, prefix+"/fetch")
 	declare(&m.report, prefix+"/report")
 	m.call.InCodec, m.call.OutCodec, m.call.Limit = requestCodec, responseCodec, callsMax
-	m.changes.InCodec, m.changes.OutCodec = batchCodec, rawCodec{}
+	m.changes.InCodec, m.changes.OutCodec = batchCodec, rawCodec[[]byte]{}
 	m.copy.Limit = copiesAtOnce
-	m.fetch.OutCodec = rawCodec{}
+	m.fetch.OutCodec = rawCodec[[]byte]{}
 	return m
 }
 

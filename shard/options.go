@@ -1,9 +1,7 @@
 package shard
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -56,9 +54,10 @@ type Options[V any] struct {
 	Copies int
 	// TTL is how long a key lives after its last write. By default, keys do not expire.
 	TTL time.Duration
-	// Codec encodes values; nil means JSON. Every member must be able to decode what the others encode. The default codec never
-	// erases a field that V lacks: [Map.Update] and Merge fail with [typed.ErrDecode] for such a value. Tag a new field with omitzero,
-	// and set it only when all members know it. To remove a field, keep it declared, and clear it.
+	// Codec encodes values. By default, a string or a []byte is stored as it is, and any other type as JSON. Every member must be
+	// able to decode what the others encode. The default codec never erases a field that V lacks: [Map.Update] and Merge fail
+	// with [typed.ErrDecode] for such a value. Tag a new field with omitzero, and set it only when all members know it. To remove a
+	// field, keep it declared, and clear it.
 	Codec typed.Codec[V]
 	// MaxBytes limits the memory for this member's copies; the default is 1 GiB. At the limit, writes that would add to them
 	// fail with [ErrFull]. A member exceeds its limit rather than refuse keys that are handed over, so leave room for the
@@ -103,23 +102,4 @@ func (o Options[V]) settings() settings {
 		copies: cmp.Or(o.Copies, copiesDefault), shards: cmp.Or(o.shards, shardsDefault),
 		ttl: o.TTL, bytesMax: cmp.Or(o.MaxBytes, bytesDefault),
 	}
-}
-
-type jsonCodec[V any] struct{}
-
-func (jsonCodec[V]) Encode(value V) ([]byte, error) { return json.Marshal(value) }
-
-func (jsonCodec[V]) Decode(text []byte) (value V, err error) {
-	err = json.Unmarshal(text, &value)
-	return value, err
-}
-
-// wholeJSONCodec refuses a value that has fields which V lacks, because encoding it again would erase them.
-type wholeJSONCodec[V any] struct{ jsonCodec[V] }
-
-func (wholeJSONCodec[V]) Decode(text []byte) (value V, err error) {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	err = decoder.Decode(&value)
-	return value, err
 }

@@ -38,12 +38,12 @@ func (v version) expired(now uint64) bool { return v.expires != 0 && v.expires <
 // As a string it takes one allocation, and snapshots and backlogs can share it.
 type record string
 
-func recordOf(versions ...version) record {
-	b := make([]byte, 0, 256)
+func recordOf(versions ...version) (r record) {
 	for _, v := range versions {
-		b = appendString(appendNumbers(appendID(b, v.Writer), v.N, v.written, v.expires), v.value)
+		head := appendNumbers(appendID(make([]byte, 0, 48), v.Writer), v.N, v.written, v.expires, uint64(len(v.value)))
+		r += record(string(head) + v.value)
 	}
-	return record(b)
+	return r
 }
 
 // versions appends the versions to a buffer.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -134,5 +135,24 @@ func TestOlderProgramDoesNotEraseANewerField(t *testing.T) {
 		time.Sleep(time.Minute)
 		_, _, err = after.Get(ctx, key) // the older program would merge the two values
 		wantError(t, err, typed.ErrDecode, false)
+	})
+}
+
+func TestStringsAndBytesAreStoredAsTheyAre(t *testing.T) {
+	withFleet(t, 2, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		blobs, err := shard.Open(t.Context(), f.Node(0), "blobs", shard.Options[[]byte]{Merge: shard.Later[[]byte]})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, value := range []string{"", "\xff\x00 is not UTF-8", strings.Repeat(`"`, shard.ValueMax)} {
+			f.put(0, "k", value)
+			if got, found, err := f.at(1).Get(t.Context(), "k"); got != value || !found || err != nil {
+				t.Errorf("the string %.20q has become %.20q, %t, %v", value, got, found, err)
+			}
+			errPut := blobs.Put(t.Context(), "k", []byte(value))
+			if got, found, err := blobs.Get(t.Context(), "k"); string(got) != value || !found || err != nil || errPut != nil {
+				t.Errorf("the bytes %.20q have become %.20q, %t, %v, %v", value, got, found, errPut, err)
+			}
+		}
 	})
 }

@@ -25,6 +25,9 @@ type request struct {
 	promised            term // by the caller, which may know of a later owner
 }
 
+// size is about the length of the encoded request.
+func (q request) size() int { return len(q.key) + len(q.version) + len(q.value) + keyOverhead }
+
 type status uint8
 
 const (
