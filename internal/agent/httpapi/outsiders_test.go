@@ -101,15 +101,40 @@ func TestAnAgentWithoutATokenAdvisesOne(t *testing.T) {
 	}
 }
 
+func TestAnAgentWithATokenAsksForIt(t *testing.T) {
+	a := ruledAgent(t, "a", tokens.Off, nil)
+	if w := readFrom(a.server, outsider, "", "/v1/kv/db"); !strings.Contains(w.Body.String(), "send a valid token") {
+		t.Errorf("%d %s", w.Code, w.Body)
+	}
+}
+
+// A proxy on the agent's host would otherwise let all its clients write.
+func TestANetworkThatMayWriteExcludesTheAgentsOwnHost(t *testing.T) {
+	a := ruledAgent(t, "a", tokens.Off, func(c *Config) { c.WriteNetworks = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")} })
+	for remote, allowed := range map[string]bool{outsider: true, "127.0.0.1:5": false} {
+		w := httptest.NewRecorder()
+		if a.server.ServeHTTP(w, from(remote, "PUT", "/v1/kv/db")); (w.Code == http.StatusOK) != allowed {
+			t.Errorf("from %s: %d %s", remote, w.Code, w.Body)
+		}
+	}
+}
+
 func TestTheLiveStreamShowsNoMessagesToOtherHostsWithoutAToken(t *testing.T) {
 	testsize.Slow(t)
-	a := ruledAgent(t, "a", tokens.Off, nil)
+	checkLiveStream(t, ruledAgent(t, "a", tokens.Off, nil), master)
+	logging := ruledAgent(t, "b", tokens.Log, nil)
+	checkLiveStream(t, logging, logging.holderOf(`event_prefix "" { policy = "read" }`).secret)
+}
+
+// checkLiveStream checks that another host sees the topics of messages with a token, and not without it.
+func checkLiveStream(t *testing.T, a *ruled, token string) {
+	t.Helper()
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.RemoteAddr = outsider
 		a.server.ServeHTTP(w, r)
 	}))
 	defer elsewhere.Close()
-	for secret, shows := range map[string]bool{"": false, master: true} {
+	for secret, shows := range map[string]bool{"": false, token: true} {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, elsewhere.URL+livePath, nil)
 		check(t, err)
 		req.Header.Set(api.TokenHeader, secret)
