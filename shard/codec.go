@@ -35,9 +35,16 @@ func (jsonCodec[V]) Decode(text []byte) (value V, err error) {
 // wholeJSONCodec refuses a value that has fields which V lacks, because encoding it again would erase them.
 type wholeJSONCodec[V any] struct{ jsonCodec[V] }
 
-func (wholeJSONCodec[V]) Decode(text []byte) (value V, err error) {
+func (c wholeJSONCodec[V]) Decode(text []byte) (value V, err error) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
-	err = decoder.Decode(&value)
+	if err = decoder.Decode(&value); err == nil {
+		return value, nil
+	}
+	// A field that MarshalJSON computes is unknown too, but comes back.
+	value, errLenient := c.jsonCodec.Decode(text)
+	if again, errAgain := c.Encode(value); errLenient == nil && errAgain == nil && bytes.Equal(again, text) {
+		return value, nil
+	}
 	return value, err
 }

@@ -136,10 +136,20 @@ func (h *host) close(ctx context.Context) error {
 // closeForLeave closes the map because its node is about to leave. If the program is closing it already, the program gets
 // the result.
 func (h *host) closeForLeave(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
+	limit := closeTimeout
+	if ctx.Err() != nil { // as in Close
+		ctx = context.WithoutCancel(ctx)
+	} else if deadline, has := ctx.Deadline(); has { // the goodbye needs the rest
+		limit = min(limit, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if !h.closing.Swap(true) {
-		return h.closeOnce(ctx)
+		err := h.closeOnce(ctx)
+		if err != nil { // a deferred Shutdown drops its error
+			h.log.Warn("the node leaves with keys that it could not hand over", "err", err)
+		}
+		return err
 	}
 	select {
 	case <-h.closed:

@@ -157,21 +157,16 @@ func (r *replica) join(other *replica) {
 	repeated := r.joinReceipts(other)
 	for key, ours := range r.records {
 		if _, both := other.records[key]; !both {
-			r.set(key, joinRecords(ours, "", r.seen, other.seen))
+			r.set(key, joinRecords(ours, "", r.seen, other.seen, repeated))
 		}
 	}
 	for key, theirs := range other.records {
 		if ours := r.records[key]; ours != theirs {
-			r.set(key, joinRecords(ours, theirs, r.seen, other.seen))
+			r.set(key, joinRecords(ours, theirs, r.seen, other.seen, repeated))
 		}
 	}
 	for writer, n := range other.seen {
 		r.seen[writer] = max(r.seen[writer], n)
-	}
-	for _, d := range repeated {
-		if key, found := r.keyOf(d); found {
-			r.set(key, recordOf(slices.DeleteFunc(r.records[key].versions(nil), func(v version) bool { return v.dot == d })...))
-		}
 	}
 }
 
@@ -184,14 +179,12 @@ func (r *replica) joinReceipts(other *replica) (repeated []dot) {
 		case theirs.seq > ours.seq:
 			r.receipts[lane] = theirs
 		case theirs.seq == ours.seq && theirs.dot != ours.dot:
-			_, weHave := r.keyOf(ours.dot)
-			_, theyHave := other.keyOf(theirs.dot)
 			earlier, later := ours, theirs
 			if cmp.Or(cmp.Compare(theirs.written, ours.written), cmp.Compare(theirs.Writer, ours.Writer)) < 0 {
 				earlier, later = theirs, ours
 			}
 			r.receipts[lane], repeated = earlier, append(repeated, later.dot)
-			if !weHave || !theyHave {
+			if !r.holds(ours.dot) || !other.holds(theirs.dot) {
 				repeated = append(repeated, earlier.dot)
 			}
 		}
@@ -199,24 +192,29 @@ func (r *replica) joinReceipts(other *replica) (repeated []dot) {
 	return repeated
 }
 
-// keyOf returns the key that has the value of a dot. It visits all keys.
-func (r *replica) keyOf(d dot) (key string, found bool) {
-	for key, record := range r.records {
+// holds reports whether some key has the value of a dot. It visits all keys.
+func (r *replica) holds(d dot) bool {
+	for _, record := range r.records {
 		if slices.ContainsFunc(record.versions(make([]version, 0, 2)), func(v version) bool { return v.dot == d }) {
-			return key, true
+			return true
 		}
 	}
-	return "", false
+	return false
 }
 
-// joinRecords keeps the versions that both sides have, and those that one side has never seen.
-func joinRecords(a, b record, seenByA, seenByB vector) record {
+// joinRecords keeps the versions that both sides have, and those that one side has never seen, unless their dots are repeated.
+func joinRecords(a, b record, seenByA, seenByB vector, repeated []dot) record {
 	ofB := b.versions(nil)
 	kept := slices.DeleteFunc(a.versions(nil), func(v version) bool { return seenByB.has(v.dot) && !slices.Contains(ofB, v) })
 	for _, v := range ofB {
 		if !seenByA.has(v.dot) {
 			kept = append(kept, v)
 		}
+	}
+	// If both sides have applied two writes in opposite orders, each write has replaced the other. Both then stay.
+	isNew := func(v version) bool { return !slices.Contains(repeated, v.dot) }
+	if a == "" || b == "" || slices.ContainsFunc(kept, isNew) {
+		kept = slices.DeleteFunc(kept, func(v version) bool { return !isNew(v) })
 	}
 	slices.SortFunc(kept, func(v, w version) int {
 		return cmp.Or(cmp.Compare(v.written, w.written), cmp.Compare(v.Writer, w.Writer))

@@ -79,6 +79,20 @@ func TestAJoinIsTheSameInAnyOrder(t *testing.T) {
 	}
 }
 
+// Each write has replaced the other at one owner. Which values stay may depend on the order of the joins, but some value must.
+func TestAJoinKeepsTheKeyOfTwoRetriesThatCross(t *testing.T) {
+	lagsA, lagsB := newReplica().after(2, write{10, 9, "k", "v"}), newReplica().after(3, write{19, 8, "k", "w"})
+	a, b := lagsA.after(2, write{11, 8, "k", "w"}), lagsB.after(3, write{20, 9, "k", "v"})
+	if ab, ba := joined(a, b).values("k"), joined(b, a).values("k"); ab != "w+v" || ba != ab {
+		t.Errorf("k is %q or %q, want both values", ab, ba)
+	}
+	for i, got := range []*replica{joined(lagsA, lagsB, a, b), joined(lagsB, lagsA, b, a), joined(a, lagsB, b), joined(b, lagsA, a)} {
+		if got.values("k") == "" {
+			t.Errorf("order %d loses the key", i)
+		}
+	}
+}
+
 func TestACopyKnowsItsEarliestExpiry(t *testing.T) {
 	r := newReplica()
 	for key, expires := range map[string]uint64{"a": 30, "b": 10, "c": 0, "d": 20} {

@@ -38,6 +38,34 @@ func TestLeaveHandsOverAMapThatIsStillOpen(t *testing.T) {
 	})
 }
 
+func TestLeaveWithTheContextOfASignalLetsCloseFinish(t *testing.T) {
+	withFleet(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		f.fill(20, "v")
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		closed := make(chan error)
+		go func() { closed <- f.at(0).Close(ended) }()
+		synctest.Wait()
+		_, _ = f.Node(0).Leave(ended) // it fails for its context
+		if err := <-closed; err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestLeaveKeepsTimeForTheGoodbyeIfAHandOverHangs(t *testing.T) {
+	withFleet(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		f.fill(20, "v")
+		f.Partition([]int{2})
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		report, err := f.Node(0).Leave(ctx)
+		if report.Acked == 0 || !errors.Is(err, shard.ErrLastCopy) {
+			t.Errorf("Leave = %+v, %v; want a confirmed goodbye and ErrLastCopy", report, err)
+		}
+	})
+}
+
 func TestCloseLetsWritesInProgressFinish(t *testing.T) {
 	withFleet(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
 		var writers sync.WaitGroup
@@ -135,6 +163,29 @@ func TestOlderProgramDoesNotEraseANewerField(t *testing.T) {
 		time.Sleep(time.Minute)
 		_, _, err = after.Get(ctx, key) // the older program would merge the two values
 		wantError(t, err, typed.ErrDecode, false)
+	})
+}
+
+// total has a computed field in its JSON.
+type total struct{ Net int }
+
+func (v total) MarshalJSON() ([]byte, error) {
+	return fmt.Appendf(nil, `{"Net":%d,"Gross":%d}`, v.Net, 2*v.Net), nil
+}
+
+func TestUpdateAcceptsAFieldThatTheTypeComputes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 1})
+		m, err := shard.Open(t.Context(), c.Node(0), "m", shard.Options[total]{Merge: shard.Later[total]})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for want := 1; want <= 2; want++ {
+			got, err := m.Update(t.Context(), "k", func(v total, _ bool) (total, error) { return total{v.Net + 1}, nil })
+			if got.Net != want || err != nil {
+				t.Errorf("Update = %v, %v; want %d", got, err, want)
+			}
+		}
 	})
 }
 

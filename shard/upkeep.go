@@ -12,8 +12,9 @@ const (
 	upkeepInterval = 5 * time.Second
 	// receiptLife exceeds callTimeout by far, since the clocks of members may differ.
 	receiptLife = 10 * time.Minute
-	// receiptsKept is how many receipts a shard keeps however old they are, for the end of a long partition.
-	receiptsKept = 256
+	// receiptsKept is up to how many receipts a shard keeps the old ones while a member may be behind a partition. The join at
+	// the end of the partition needs them.
+	receiptsKept = 4096
 	// freezeLimit is about the shortest silence after which a member is suspected. A false alarm costs one claim.
 	freezeLimit = time.Second
 	// stallPatience is longer than it takes to detect a crash, and than a request that hangs takes to fail.
@@ -30,8 +31,9 @@ type obstacle struct {
 func (h *host) maintain() {
 	moving, since := 0, time.Now()
 	for sleep(h.ctx, upkeepInterval); h.ctx.Err() == nil; sleep(h.ctx, upkeepInterval) {
+		mayBeSplit := len(h.node.Freshness().Missing) > 0
 		for _, s := range h.shards {
-			h.sweep(s)
+			h.sweep(s, mayBeSplit)
 		}
 		h.mu.Lock()
 		h.refresh() // no event marks the end of unlistedPatience
@@ -62,11 +64,11 @@ func (h *host) warnOfStall() {
 	h.log.Warn("map does not settle", attrs...)
 }
 
-func (h *host) sweep(s *shard) {
+func (h *host) sweep(s *shard, mayBeSplit bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	now := nowMicros()
-	if len(s.receipts) > receiptsKept {
+	if !mayBeSplit || len(s.receipts) > receiptsKept {
 		maps.DeleteFunc(s.receipts, func(_ uint64, r receipt) bool { return r.written+uint64(receiptLife.Microseconds()) < now })
 	}
 	if s.lead == nil || s.expiry == 0 || s.expiry > now {
