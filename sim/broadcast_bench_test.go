@@ -64,9 +64,14 @@ func BenchmarkBlocks(b *testing.B) {
 	}
 }
 
-// BenchmarkZones gives the bytes between three zones of 33 nodes for each message or fact, less those of an idle cluster.
+// BenchmarkZones gives the bytes between three zones for each message or fact, less those of an idle cluster.
 func BenchmarkZones(b *testing.B) {
-	const nodes = 99
+	for _, nodes := range []int{9, 99} {
+		b.Run(fmt.Sprint(nodes), func(b *testing.B) { benchmarkZones(b, nodes) })
+	}
+}
+
+func benchmarkZones(b *testing.B, nodes int) {
 	for _, c := range []struct {
 		what  string
 		size  int

@@ -13,11 +13,20 @@ func BenchmarkRegisterBesideADeadMember(b *testing.B) {
 		lab := New(b, Options{Nodes: 4, Seed: 1})
 		lab.Advance(10 * time.Second)
 		lab.Kill(3)
-		register := lab.Node(0).Facts("app").Register("leader")
-		for range writes {
+		register, set := lab.Node(0).Facts("app").Register("leader"), lab.Node(0).Facts("app").Set("workers")
+		put := func(b *testing.B) {
 			if _, err := register.Put(b.Context(), "n0"); err != nil {
 				b.Fatal(err)
 			}
+		}
+		add := func(b *testing.B) {
+			if _, err := set.Add(b.Context(), "n0"); err != nil {
+				b.Fatal(err)
+			}
+		}
+		for range writes {
+			put(b)
+			add(b)
 			lab.Advance(100 * time.Millisecond)
 		}
 		b.Run(fmt.Sprint("Values after ", writes, " writes"), func(b *testing.B) {
@@ -25,6 +34,14 @@ func BenchmarkRegisterBesideADeadMember(b *testing.B) {
 				register.Values()
 			}
 		})
+		// These add to the history, so give them a small count, such as -benchtime 200x.
+		for name, write := range map[string]func(*testing.B){"Put": put, "Set.Add": add} {
+			b.Run(fmt.Sprint(name, " after ", writes, " writes"), func(b *testing.B) {
+				for b.Loop() {
+					write(b)
+				}
+			})
+		}
 	}
 }
 
