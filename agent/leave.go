@@ -35,23 +35,20 @@ func (s surface) AwaitOtherCopy(ctx context.Context) (resume func(), err error) 
 	return door.Inside.AwaitOtherCopy(ctx, s.node)
 }
 
-// otherDiskWait is the part of a leave's five seconds for which it waits for another member's disk.
-const otherDiskWait = 3 * time.Second
-
-// awaitOtherDisk returns [hearsay.ErrUndelivered] if live members have disks, and none of these saves a new record. This agent's
+// awaitOtherDisk returns [hearsay.ErrUndelivered] if the agent has a disk and peers, and no peer saves a new record. This agent's
 // disk may then be the only one with the latest writes, whoever has made them.
 func (a *Agent) awaitOtherDisk(ctx context.Context) error {
 	if a.cfg.DataDir == "" || !a.hasPeers() || a.node.Stats().Shared.Bytes == 0 {
 		return nil
 	}
-	goal := settle.Goal{Copies: 2, Wait: otherDiskWait}
-	if a.disk.failure() != "" {
-		goal.Copies = 1
-	}
-	probe := records.Expect(records.Leaves.Facts(a.node), goal)
+	probe := records.Expect(records.Leaves.Facts(a.node), settle.Goal{})
 	_, _ = probe.Facts.Put(ctx, a.node.Self().ID.String(), "") // in a full store, the wait is for the earlier writes
-	result, _, _ := probe.Wait(ctx, nil)                       // only the default goal has an error
-	if result.Err != nil && result.Disks < goal.Copies && a.hasPeers() {
+	result, _, _ := probe.Wait(ctx, nil)                       // the error says only that no disk has it
+	own := 1
+	if a.disk.failure() != "" {
+		own = 0
+	}
+	if result.Disks <= own && a.hasPeers() {
 		return fmt.Errorf("saving the data on another member's disk: %w", hearsay.ErrUndelivered)
 	}
 	return nil

@@ -152,6 +152,22 @@ func TestALeaveIsRefusedWhileNoOtherDiskTakesTheData(t *testing.T) {
 	stop(t, peer)
 }
 
+func TestAnAgentWithAFullDiskLeavesIfAnotherDiskTakesTheData(t *testing.T) {
+	dir, _ := smallDisk(t)
+	key := secret(t)
+	healthy, cfg := config("peer", key), config("a", key)
+	healthy.DataDir = t.TempDir()
+	cfg.Seeds, cfg.DataDir = []string{gossipOf(start(t, healthy))}, filepath.Join(dir, "data")
+	a := start(t, cfg)
+	must(t, a.node.WaitReady(t.Context()))
+	filler := filepath.Join(dir, "filler")
+	_ = os.WriteFile(filler, make([]byte, 2<<20), 0o600) // it does not fit
+	must(t, clientOf(t, a).Put(t.Context(), "order", make([]byte, 64<<10), client.Terms{}))
+	_, err := clientOf(t, a).Leave(t.Context())
+	must(t, err, os.Remove(filler))
+	stop(t, a)
+}
+
 func TestADataDirectoryInMemoryIsAProblem(t *testing.T) {
 	dir, _ := smallDisk(t)
 	cfg := config("a", secret(t))
