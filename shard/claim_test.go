@@ -57,3 +57,22 @@ func TestAClaimantDoesNotContinueAWriterWhoseChangesItLacks(t *testing.T) {
 		t.Errorf("the pen is %v, want a new writer", h.shards[0].pen)
 	}
 }
+
+func TestAnOwnerLetsNobodyDiscardACopyThatHasMore(t *testing.T) {
+	for name, c := range map[string]struct {
+		held holding
+		want advice
+	}{
+		"nothing new":     {holding{}, discard},
+		"another change":  {holding{Seen: vector{7: 1}}, askAgain},
+		"a complete copy": {holding{Complete: true}, askAgain},
+	} {
+		h, r := claimant()
+		h.changed, h.layout.missing = make(chan struct{}), 1
+		h.takeOver(r, 0)
+		s := h.shards[0]
+		if got := h.advise(s, 2, c.held); got != c.want || (s.lead == nil) != (c.want == askAgain) {
+			t.Errorf("%s: the advice is %d, want %d; the owner serves: %t", name, got, c.want, s.lead != nil)
+		}
+	}
+}
