@@ -62,6 +62,7 @@ func TestCountsSurviveAPartitionAndARestartOfAllNodes(t *testing.T) {
 	lab.Heal()
 	lab.AdvanceUntil(time.Minute, "the sum of both sides", allCount(limiters, 7))
 
+	lab.Advance(2 * time.Second) // a crash loses the counts of the last second
 	for i := range lab.Len() {
 		lab.Kill(i)
 	}
