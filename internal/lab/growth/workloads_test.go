@@ -31,8 +31,11 @@ const alive = 20
 
 func keyOf(i int) string { return fmt.Sprintf("%032d", i) }
 
-// facts returns the KV store at the node that makes call i.
-func (c *cluster) facts(i int) hearsay.Facts { return c.nodes[i%2].Facts("app") }
+// facts returns the KV store at the node that makes call i. A sync of a real disk for each call would take most of the
+// test's time, so only the first workload, which sets its own terms, waits for the disk.
+func (c *cluster) facts(i int) hearsay.Facts {
+	return c.nodes[i%2].Facts("app").On(hearsay.Terms{NoSync: true})
+}
 
 func errorOf(_ hearsay.Dot, err error) error { return err }
 
@@ -49,7 +52,7 @@ var workloads = []workload{
 	{name: "keys with a TTL", rate: 100, work: 2, do: func(c *cluster, i int) error {
 		return errorOf(c.facts(i).On(hearsay.Terms{TTL: 10 * time.Second}).Put(c.ctx, keyOf(i), value))
 	}},
-	{name: "deleted keys", rate: 100, work: 2, do: putAndDelete(hearsay.Terms{})},
+	{name: "deleted keys", rate: 100, work: 2, do: putAndDelete(hearsay.Terms{NoSync: true})},
 	{name: "leases", rate: 100, work: 2, do: putAndDelete(hearsay.Terms{Lease: true})},
 	{name: "counters", rate: 100, work: 1, do: func(c *cluster, i int) error {
 		return errorOf(c.facts(i).Counter(keyOf(i%7)).Add(c.ctx, 1))
