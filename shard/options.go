@@ -57,7 +57,7 @@ type Options[V any] struct {
 	// Codec encodes values. By default, a string or a []byte is stored as it is, and any other type as JSON. Every member must be
 	// able to decode what the others encode. With JSON, [Map.Update] and Merge fail with [typed.ErrDecode] for a value that has a field
 	// which V lacks, because they would erase it; only a type's own UnmarshalJSON can hide such a field. Tag a new field with
-	// omitzero, and set it only when all members know it. Clear it in all values before you remove it, or roll back.
+	// omitzero, and set it only when all members know it. Before you remove the field or roll back, clear it in all values.
 	Codec typed.Codec[V]
 	// MaxBytes limits the memory for this member's copies; the default is 1 GiB. At the limit, writes that would add to them
 	// fail with [ErrFull]. A member exceeds its limit rather than refuse keys that are handed over, so leave room for the

@@ -12,8 +12,8 @@ const (
 	upkeepInterval = 5 * time.Second
 	// receiptLife exceeds callTimeout by far, since the clocks of members may differ.
 	receiptLife = 10 * time.Minute
-	// receiptsKept is up to how many receipts a shard keeps the old ones while a member may be behind a partition. The join at
-	// the end of the partition needs them.
+	// While a member may be behind a partition, old receipts stay, because the join at the end of the partition needs them.
+	// A shard that has more than receiptsKept removes them all the same.
 	receiptsKept = 4096
 	// freezeLimit is about the shortest silence after which a member is suspected. A false alarm costs one claim.
 	freezeLimit = time.Second
