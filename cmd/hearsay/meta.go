@@ -115,7 +115,7 @@ func (c *metaDeleteCmd) Run(t *terminal) error {
 	})
 }
 
-// write changes metadata, and warns if the agent could not save the change on disk.
+// write changes metadata, and warns if a restart of the agent will undo the change.
 func (c *connection) write(t *terminal, call func(context.Context, *client.Client) (api.WriteReport, error)) error {
 	report, err := ask(t, c, call)
 	if err == nil && report.Problem != "" {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -121,9 +122,11 @@ func TestFullDisk(t *testing.T) {
 
 	ballast := filepath.Join(disk, "ballast")
 	fill(t, ballast)
-	report := set(t, a, "during", string(bytes.Repeat([]byte("x"), 20<<10)))
-	if report.Durable || contains(report.Problem, "no space") != nil {
-		t.Errorf("write to a full disk: %+v", report)
+	_, err := ask(func(ctx context.Context) (api.WriteReport, error) {
+		return a.SetMeta(ctx, "during", bytes.Repeat([]byte("x"), 20<<10))
+	})
+	if err == nil || contains(err.Error(), "is in effect", "no space") != nil {
+		t.Errorf("write to a full disk: %v", err)
 	}
 	if err := degraded(a); err != nil {
 		t.Error(err)
@@ -131,10 +134,14 @@ func TestFullDisk(t *testing.T) {
 	if out := succeed(t, "info", "--http", a.web); contains(out, "not saved", "no space") != nil {
 		t.Errorf("info prints %q", out)
 	}
-	code, _, stderr := command(t, "meta", "set", "--http", a.web, "cli", "1")
-	if code != exitDone || contains(stderr, "warning", "not saved", "no space") != nil {
-		t.Errorf("meta set: exit code %d, %q", code, stderr)
+	failsUnsaved := func(change ...string) {
+		t.Helper()
+		code, _, stderr := command(t, append(change, "--http", a.web)...)
+		if code == exitDone || contains(stderr, "is in effect", "no space") != nil {
+			t.Errorf("%s: exit code %d, %q", change, code, stderr)
+		}
 	}
+	failsUnsaved("meta", "set", "cli", "1")
 	if failures := a.metric(t, "hearsay_state_save_failures_total"); failures == 0 {
 		t.Error("no failure is counted")
 	}
@@ -156,6 +163,11 @@ func TestFullDisk(t *testing.T) {
 	for key, want := range map[string]string{"before": "1", "cli": "1"} {
 		await(t, patience, "restored metadata", knows(a, a.id, key, want))
 	}
+
+	fill(t, ballast)
+	failsUnsaved("meta", "set", "large", strings.Repeat("x", 20<<10))
+	failsUnsaved("meta", "delete", "cli")
+	failsUnsaved("meta", "delete", "cli") // the key would still return after a crash
 }
 
 // fill uses up all free space of a file system.

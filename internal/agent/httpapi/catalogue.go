@@ -73,10 +73,15 @@ func (c *catalogue) awaitSave(r *http.Request) error {
 		return nil
 	}
 	if err := c.save(r.Context()); err != nil {
-		return refuse(http.StatusInternalServerError, api.ReasonUnsaved, "the change is in effect, but a restart of the agent may lose it: "+err.Error())
+		return Unsaved(err)
 	}
 	c.saved.Store(revision)
 	return nil
+}
+
+// Unsaved returns the error for a change of this agent's own state that its disk has not taken.
+func Unsaved(cause error) error {
+	return refuse(http.StatusInternalServerError, api.ReasonUnsaved, "the change is in effect, but a restart of the agent may lose it: "+cause.Error())
 }
 
 const (
