@@ -83,7 +83,7 @@ func (r *records) query(v *viewer, q question, domain string, kind uint16) found
 	}
 	call := storedquery.Call{Client: q.client, Sees: v.seesInstance}
 	result, err := store.Run(context.Background(), &stored.Service, call)
-	if err != nil {
+	if err != nil || result.Remote == nil && r.isTooOld(catalog.TopicService(stored.Service.Service)) {
 		return found{failed: true}
 	}
 	out := r.queryAnswer(result.Instances, q, domain, kind, r.queryTTL(stored.Service.Service, stored.DNS.TTL))

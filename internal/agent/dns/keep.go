@@ -47,7 +47,7 @@ type answers struct {
 
 // askedOf returns the key of the answer to a query, and whether it may be kept.
 func (s *Server) askedOf(q *query) (asked, bool) {
-	if s.kept == nil || q.Opcode != miekg.OpcodeQuery || len(q.Question) != 1 || s.cfg.Synced != nil && !s.cfg.Synced() {
+	if s.kept == nil || q.Opcode != miekg.OpcodeQuery || len(q.Question) != 1 || s.cfg.Synced != nil && !s.cfg.Synced() || s.cfg.storeTooOld() {
 		return asked{}, false
 	}
 	opt := q.IsEdns0()

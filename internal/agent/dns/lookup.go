@@ -29,7 +29,7 @@ type item struct {
 // none is.
 type found struct {
 	exists   bool
-	failed   bool       // a datacenter is unreachable, so the records are unknown
+	failed   bool       // the records are unknown, for example because a datacenter is unreachable
 	byClient bool       // the order depends on the subnet of the client
 	sorted   bool       // the nearest item is first, and stays so
 	chain    []miekg.RR // the CNAMEs that lead to the items
@@ -186,6 +186,9 @@ func (r *records) node(v *viewer, q question, kind uint16) found {
 	if n == nil || !v.sees(acl.Node, n.Name) {
 		return found{}
 	}
+	if r.isTooOld(catalog.TopicNode(q.name)) {
+		return found{failed: true}
+	}
 	return r.nodeAnswer(n, kind)
 }
 
@@ -239,6 +242,9 @@ func targetOf(n *catalog.Node, domain string) (string, bool) {
 // service returns the instances of a service that are not critical. Unless the question names a datacenter, those in the
 // preferred zone hide the others. They do so for each type of record separately, so that no client is left without an address.
 func (r *records) service(v *viewer, q question, domain string, kind uint16, preferred string) (out found) {
+	if r.isTooOld(catalog.TopicService(q.name)) {
+		return found{failed: true}
+	}
 	answer, ttl := r.cfg.Catalog.Resolve(q.name), r.cfg.serviceTTL(q.name)
 	if preferred != "" && q.datacenter == "" {
 		out = r.instances(v, r.usableIn(preferred, answer.Instances), q, domain, kind, ttl)
@@ -249,6 +255,13 @@ func (r *records) service(v *viewer, q question, domain string, kind uint16, pre
 	out.from = origin{service: q.name, answer: weak.Make(answer)}
 	return out
 }
+
+// isTooOld reports whether a topic has external nodes, and the KV store that holds them is too old.
+func (r *records) isTooOld(topic catalog.Topic) bool {
+	return r.cfg.storeTooOld() && r.cfg.Catalog.HasExternal(topic)
+}
+
+func (c *Config) storeTooOld() bool { return c.StoreTooOld != nil && c.StoreTooOld() }
 
 // usableIn returns the usable instances in a zone. A node has its zone in its metadata.
 func (r *records) usableIn(zone string, all []catalog.Instance) (near []catalog.Instance) {

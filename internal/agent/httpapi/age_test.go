@@ -12,6 +12,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 )
 
@@ -68,6 +69,30 @@ func TestTheCatalogHasAnAgeOfItsOwn(t *testing.T) {
 			hasAnyPrefix(e.path, "catalog/ health/ hearsay/services hearsay/http-sd hearsay/discovery hearsay/meta-of/")
 		if refused := got.status == http.StatusInternalServerError; refused == published || published && got.header.Get(api.StaleHeader) != "" {
 			t.Errorf("%s: %d %v %s", e.path, got.status, got.header, got.text)
+		}
+	}
+}
+
+func TestAnExternalNodeIsAsOldAsTheKVStore(t *testing.T) {
+	smallerSide := func() hearsay.Freshness { return hearsay.Freshness{Age: time.Hour, Cause: hearsay.StaleMinority} }
+	a := ruledAgent(t, "self", tokens.Off, func(c *Config) { c.Freshness = smallerSide })
+	check(t, a.catalog.Register(catalog.Registration{Service: catalog.Service{Name: "web"}}, false))
+	check(t, a.catalog.RegisterNode(t.Context(), catalog.External{
+		Node: catalog.Node{Name: "printer", Address: "192.0.2.1"}, Service: &catalog.Service{Name: "ipp"},
+	}))
+	for _, pattern := range strings.Fields(`catalog/service/SERVICE health/service/SERVICE health/checks/SERVICE query/SERVICE/execute
+		hearsay/services/SERVICE/instances catalog/node/NODE catalog/node-services/NODE health/node/NODE`) {
+		for _, c := range []struct {
+			service, node, cause string
+			status               int
+		}{{"web", "self", "", http.StatusOK}, {"IPP", "printer", "minority", http.StatusInternalServerError}} {
+			path := consulPath + strings.NewReplacer("SERVICE", c.service, "NODE", c.node).Replace(pattern)
+			if got := a.head("", http.MethodGet, path, ""); got.status != http.StatusOK || got.header.Get(api.StaleHeader) != c.cause {
+				t.Errorf("%s: %d %v %s", path, got.status, got.header, got.text)
+			}
+			if got := a.head("", http.MethodGet, path+"?consistent", ""); got.status != c.status {
+				t.Errorf("%s?consistent: %d %s", path, got.status, got.text)
+			}
 		}
 	}
 }

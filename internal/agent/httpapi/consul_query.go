@@ -50,6 +50,7 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 	setIndex(w, index)
 	h.catalogue.doubts(w, held)
 	noteFound(w, len(found) > 0)
+	noteTopic(w, catalog.TopicService(name))
 	return ok(w, api.QueryResult{Service: name, Nodes: shapes.Each(found, shapes.Entry), Datacenter: h.datacenterNames()[0]})
 }
 
@@ -206,6 +207,8 @@ func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, li
 	noteFound(w, len(entries) > 0)
 	if found.Remote != nil {
 		noteRemote(w, found.Datacenter, found.Staleness)
+	} else {
+		noteTopic(w, catalog.TopicService(q.Service.Service))
 	}
 	if h.catalogue.doubts(w, 0); found.Held {
 		w.Header().Set(panicHeader, "true")

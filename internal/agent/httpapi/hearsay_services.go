@@ -209,6 +209,7 @@ func (h *hearsayServices) instances(w http.ResponseWriter, r *http.Request) erro
 	}
 	slices.SortStableFunc(out, func(a, b api.ServiceInstance) int { return rank(a) - rank(b) })
 	noteFound(w, len(out) > 0)
+	noteTopic(w, catalog.TopicService(name))
 	return ok(w, out)
 }
 

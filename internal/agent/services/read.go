@@ -206,6 +206,16 @@ func (r *reader) Node(nameOrID string) *NodeView {
 	return nil
 }
 
+// HasExternal reports whether a topic is an external node, or a service with an instance on such a node.
+func (r *reader) HasExternal(t Topic) bool {
+	if t.kind == topicNode {
+		h := r.hosts.find(t.name)
+		return h != nil && h.node.Member.IsZero()
+	}
+	isExternal := func(i Instance) bool { return i.Node.Member.IsZero() }
+	return t.kind == topicService && slices.ContainsFunc(r.Service(t.name).Instances, isExternal)
+}
+
 // NodeNamed returns the node with a name; nil if there is none.
 func (r *reader) NodeNamed(name string) *Node {
 	if h := r.hosts.named(name); h != nil {
