@@ -106,7 +106,7 @@ func (cl *cleanup) follow(p *process, w *written) holding {
 // mayBeTrimmed reports whether a store with little room may drop the record of a write at any time.
 func (cl *cleanup) mayBeTrimmed(w *written) bool {
 	again := func(x *written) bool { return x.writer == w.writer && x.number > w.number }
-	return cl.s.buggified(recordsFew) && slices.ContainsFunc(cl.history.byKey[w.entry.Key()], again)
+	return cl.s.buggified(recordsFew) && (w.renewed || slices.ContainsFunc(cl.history.byKey[w.entry.Key()], again))
 }
 
 // forgot checks a process that has dropped a tombstone or a record. holder is what holds the key now.

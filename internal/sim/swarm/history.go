@@ -37,6 +37,8 @@ type written struct {
 	had    []bool // by slot: one of its processes has known the write
 	// ended: some node has known the write without holding its value.
 	ended bool
+	// renewed: its writer has set the key again in the same epoch. A store does that by itself for a lease.
+	renewed bool
 }
 
 // holding is what a store has of a write.
@@ -187,6 +189,11 @@ func (h *history) stepped(slot int, out *core.Output) {
 	for i := range out.Events {
 		e := &out.Events[i]
 		other, known := h.c.Index(e.ID)
+		if e.Kind == effect.SharedSet && known && other == slot {
+			for _, w := range h.byKey[e.Key] {
+				w.renewed = w.renewed || (w.writer == slot && w.dot.Epoch == e.Epoch && w.dot.Seq < e.Seq)
+			}
+		}
 		if !known || !e.Claim.State.Valid() {
 			continue
 		}
