@@ -288,6 +288,7 @@ func (o *operator) playUpgrade(tree, kind string) {
 	o.install(o.apart() + ",settings.require-token=true,kind=" + kind + ",image.tag=" + filepath.Base(tree))
 	members := o.awaitCluster(2)
 	o.put("old")
+	wantAllWrites := o.writeMeanwhile()
 	o.checkOut("../..")
 	upgrade := o.updateCommand() + " --set fullnameOverride=discovery"
 	_, err := o.try(upgrade + ",settings.require-token=false")
@@ -300,6 +301,7 @@ func (o *operator) playUpgrade(tree, kind string) {
 	o.run("helm rollback hearsay --wait")
 	o.wantImage(filepath.Base(tree))
 	o.wantWhole(members, "new")
+	wantAllWrites()
 }
 
 func (o *operator) wantImage(tag string) {
