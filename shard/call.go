@@ -81,7 +81,14 @@ func (h *host) call(ctx context.Context, q request) (_ response, uncertain bool,
 		h.mu.Unlock()
 
 		r := h.attempt(ctx, owner, q, left, pause > 0)
+		if r.status == statusConflict && uncertain { // an earlier owner may have applied the swap, which Update is about to replace
+			q.op, q.seq, q.value = opWithdraw, q.seq|withdrawn, ""
+			continue
+		}
 		if r.status != statusMoved && r.status != statusInterrupted {
+			if q.op == opWithdraw {
+				r.status = statusConflict
+			}
 			return r, uncertain, r.err()
 		}
 		uncertain = uncertain || (r.status == statusInterrupted && q.op != opGet)

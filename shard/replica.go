@@ -15,6 +15,16 @@ type vector map[uint64]uint64
 
 func (v vector) has(d dot) bool { return v[d.Writer] >= d.N }
 
+// hasTag reports whether the vector has all dots of a [record.tag].
+func (v vector) hasTag(tag string) bool {
+	for in := (reader{rest: tag}); in.more(); {
+		if !v.has(dot{in.id(), in.number()}) {
+			return false
+		}
+	}
+	return true
+}
+
 func (v vector) includes(other vector) bool {
 	for writer, n := range other {
 		if v[writer] < n {
@@ -85,6 +95,9 @@ type receipt struct {
 	dot
 	seq, written uint64
 }
+
+// withdrawn is set in the seq of a receipt whose caller has given the write up. A join drops the value of that write.
+const withdrawn = 1 << 63
 
 // change replaces the record of one key.
 type change struct {
@@ -176,6 +189,10 @@ func (r *replica) joinReceipts(other *replica) (repeated []dot) {
 	for lane, theirs := range other.receipts {
 		ours := r.receipts[lane]
 		switch {
+		case theirs.seq == ours.seq|withdrawn && theirs.seq != ours.seq:
+			r.receipts[lane], repeated = theirs, append(repeated, ours.dot)
+		case ours.seq == theirs.seq|withdrawn && theirs.seq != ours.seq:
+			repeated = append(repeated, theirs.dot)
 		case theirs.seq > ours.seq:
 			r.receipts[lane] = theirs
 		case theirs.seq == ours.seq && theirs.dot != ours.dot:

@@ -15,6 +15,7 @@ const (
 	opPut
 	opSwap // a put if the key still has the given version
 	opDelete
+	opWithdraw // changes no key, but leaves the receipt of a [withdrawn] swap
 )
 
 // request is a call of the map, as the owner gets it.
@@ -137,6 +138,11 @@ func (h *host) execute(s *shard, q request) (status, record) {
 		return statusOK, old
 	case q.op == opSwap && q.version != old.tag():
 		return statusConflict, ""
+	case q.op == opWithdraw:
+		if !s.seen.hasTag(q.version) { // the swap may hold the only trace of a write that this owner lacks
+			return statusOK, ""
+		}
+		c.record = old
 	case q.op != opDelete:
 		v := version{dot: dot{s.pen.Writer, s.pen.N + 1}, written: now, value: q.value}
 		if h.opts.ttl > 0 {
