@@ -13,68 +13,80 @@ import (
 
 // Deleting the parts of a counter is not enough for a reset. A part holds its writer's total, so an addition that
 // crosses the deletion brings that whole total back. A reset therefore first records the total that it has seen in an
-// offset, which is subtracted whenever the part is there. The offset is deleted once the part cannot return.
+// offset, which is subtracted whenever the part is there. An offset ends in one of three ways:
+//
+//   - The reset deletes it once the part cannot return.
+//   - The writer's next addition replaces the part and the offset with a new part.
+//   - It expires, if the reset could not find out what has become of the part.
 
 // offsetMark follows the key of a part in the key of its offset, so no other key comes between the two.
 const offsetMark = "\x00"
 
-// offsetMargin is how long an offset outlasts a part with a TTL. The writer can extend that TTL until it has the
-// offset, so this is the longest partition that such a reset survives.
-const offsetMargin = 72 * time.Hour
+// offsetLife is how long an offset waits for its part, after any TTL of that part. By default, members are forgotten
+// after the same time.
+const offsetLife = 72 * time.Hour
 
 // Reset sets the counter to 0. Additions that have not reached this node yet may still count afterwards.
 //
-// If other nodes have added to the counter, Reset waits for them as [Facts.Confirm] does, and then frees the space that
-// the counter takes. A node that is adding or out of reach keeps a small entry until the next reset.
+// If other nodes have added to the counter, Reset waits for the live members as [Facts.Confirm] does, whatever the terms.
+// While a member is out of reach, the counter keeps a small hidden entry for each of those nodes for three days.
 func (c Counter) Reset(ctx context.Context) (Dot, error) {
 	var offsets []*facts.Entry
 	now := c.facts.Now()
 	dot, err := c.facts.parts(ctx, "reset counter", c.key, func(p *partWriter) {
 		parts := slices.DeleteFunc(p.held(counterMark), isOffset)
 		for _, part := range parts {
-			p.offset(part, now)
+			if writer := part.Dot().Origin; writer != p.machine.SharedDot().Origin && p.isPartOf(part.Key(), writer) {
+				p.putOffset(part.Key()+offsetMark, "\x00"+part.Value(), offsetLife+remaining(part, now))
+			}
 		}
 		p.remove(parts)
 		offsets = p.held(counterMark)
 	})
 	if err == nil && len(offsets) > 0 {
-		c.dropOffsets(ctx, offsets)
+		c.settle(ctx, offsets)
 	}
 	return dot, err
 }
 
-// offset writes the offset of a part, if another node may still add to that part.
-func (p *partWriter) offset(part *facts.Entry, now time.Time) {
-	name, writer := part.Key()[len(p.key):], part.Dot().Origin
-	if writer == p.machine.SharedDot().Origin || !strings.HasPrefix(name, counterMark+string(writer[:])) {
-		return
-	}
+// remaining returns the rest of an entry's TTL, or 0 if it has none.
+func remaining(e *facts.Entry, now time.Time) time.Duration {
+	return max(time.UnixMilli(int64(e.Expires())).Sub(now), 0)
+}
+
+// isPartOf reports whether a key is that of a part to which a node adds, or of its offset.
+func (p *partWriter) isPartOf(key string, id member.NodeID) bool {
+	return strings.HasPrefix(key, p.key+counterMark+string(id[:]))
+}
+
+// putOffset writes an offset. Like a deletion, that works in a full store.
+func (p *partWriter) putOffset(key, value string, ttl time.Duration) {
 	callers := p.facts
-	p.facts.terms, p.facts.restores = Terms{}, true // a reset must work in a full store, as a deletion does
-	if part.Expires() != 0 {
-		p.facts.terms.TTL = time.UnixMilli(int64(part.Expires())).Add(offsetMargin).Sub(now)
-	}
-	p.put(name+offsetMark, "\x00"+part.Value())
+	p.facts.terms, p.facts.restores = Terms{TTL: ttl}, true
+	p.put(key[len(p.key):], value)
 	p.facts = callers
 }
 
-// dropOffsets deletes those of the offsets whose parts cannot return: the writer has the deletion, and no later addition
-// has arrived from it. An offset that stays does no harm, so failures are not reported.
-func (c Counter) dropOffsets(ctx context.Context, offsets []*facts.Entry) {
+// settle waits for the additions that have crossed a reset. It then makes an offset permanent if its part is back for good,
+// and deletes it if the part cannot return. The reset is in effect by then, so failures are not reported.
+func (c Counter) settle(ctx context.Context, offsets []*facts.Entry) {
 	f := c.facts.On(Terms{})
-	if lacking, err := f.Confirm(ctx); err != nil || len(lacking) > 0 {
-		return
-	}
-	if doubtful, checked := f.checkReach(ctx); doubtful || !checked {
-		return
-	}
+	lacking, err := f.Confirm(ctx)
+	doubtful, checked := f.checkReach(ctx)
+	heardAll := err == nil && len(lacking) == 0 && checked && !doubtful
 	_, _ = f.On(Terms{NoSync: true}).parts(ctx, "reset counter", c.key, func(p *partWriter) {
 		missing := p.machine.Freshness().Missing
-		p.erase(slices.DeleteFunc(offsets, func(offset *facts.Entry) bool {
-			part := strings.TrimSuffix(offset.Key(), offsetMark)
-			isWriter := func(id member.NodeID) bool { return strings.HasPrefix(part, p.key+counterMark+string(id[:])) }
-			return p.machine.Shared(part) != nil || slices.ContainsFunc(missing, isWriter)
-		}))
+		for _, offset := range offsets {
+			key := offset.Key()
+			part, held := p.machine.Shared(strings.TrimSuffix(key, offsetMark)), p.machine.Shared(key)
+			switch {
+			case held == nil || held.Dot() != offset.Dot(): // its writer or another reset has dealt with it
+			case part != nil && part.Expires() == 0:
+				p.putOffset(key, offset.Value(), 0)
+			case part == nil && heardAll && !slices.ContainsFunc(missing, func(id member.NodeID) bool { return p.isPartOf(key, id) }):
+				p.erase([]*facts.Entry{offset})
+			}
+		}
 	})
 }
 

@@ -26,15 +26,31 @@ func listedShares(f sim.Facts) string {
 	return strings.Join(values, " ")
 }
 
+// storedAt returns the parts and offsets of the counter at a node.
+func storedAt(lab *sim.Lab, node int) (all []*facts.Entry) {
+	lab.MachineOf(node).EachShared("hits", func(e *facts.Entry) bool {
+		all = append(all, e)
+		return true
+	})
+	return all
+}
+
+// requireExpiry fails the test unless the counter has some keys, and all of them expire.
+func requireExpiry(t *testing.T, lab *sim.Lab) {
+	t.Helper()
+	if all := storedAt(lab, 0); len(all) == 0 || slices.ContainsFunc(all, func(e *facts.Entry) bool { return e.Expires() == 0 }) {
+		t.Errorf("the counter has %d keys, and none or not all of them expire", len(all))
+	}
+}
+
 // requireNoKeys fails the test unless the counter takes no space at any node.
 func requireNoKeys(t *testing.T, lab *sim.Lab) {
 	t.Helper()
 	lab.Advance(10 * time.Second)
 	for _, n := range lab.Running() {
-		lab.MachineOf(n.Index()).EachShared("hits", func(e *facts.Entry) bool {
+		for _, e := range storedAt(lab, n.Index()) {
 			t.Errorf("node %d still stores %q", n.Index(), e.Key())
-			return true
-		})
+		}
 	}
 }
 
@@ -86,6 +102,9 @@ func TestAResetKeepsOnlyWhatANodeBehindAPartitionAddsLater(t *testing.T) {
 		must(t, done(hitsAt(lab, 4).Add(t.Context(), 2)))
 		everywhere(lab, hits, "9")
 		lab.Advance(time.Minute)
+		if all := storedAt(lab, 0); len(all) != 1 { // a release without offsets then reads the same
+			t.Errorf("the counter has %d keys after its writer has added again", len(all))
+		}
 		must(t, done(hitsAt(lab, 4).Reset(t.Context())))
 		requireNoKeys(t, lab)
 	}
@@ -93,22 +112,46 @@ func TestAResetKeepsOnlyWhatANodeBehindAPartitionAddsLater(t *testing.T) {
 
 func TestTheOldTotalDoesNotReturnWhileACounterWithATTLLasts(t *testing.T) {
 	t.Parallel()
-	terms := hearsay.Terms{TTL: 5 * time.Minute}
-	lab := resetWhileApart(t, terms, 0)
-	must(t, done(lab.Node(4).Facts("").On(terms).Counter("hits").Add(t.Context(), 2)))
+	lab := resetWhileApart(t, hearsay.Terms{TTL: 5 * time.Minute}, 0)
+	requireExpiry(t, lab)
 	for range 60 {
 		lab.Advance(10 * time.Second)
-		if got := hitsAt(lab, 0).Value(); got < 0 || got > 9 {
+		if got := hitsAt(lab, 0).Value(); got != 0 && got != 7 {
 			t.Fatalf("the counter is %d at %v", got, lab.Now())
 		}
 	}
 	everywhere(lab, listedShares, "")
-	lab.MachineOf(0).EachShared("hits", func(e *facts.Entry) bool {
-		if e.Expires() == 0 {
-			t.Errorf("%q never expires", e.Key())
-		}
-		return true
-	})
+}
+
+func TestTheOffsetOfAnAdditionThatCrossesAResetIsPermanent(t *testing.T) {
+	t.Parallel()
+	lab := sim.New(t, sim.Options{Nodes: 3, Seed: 1})
+	must(t, done(hitsAt(lab, 1).Add(t.Context(), 1000)))
+	everywhere(lab, hits, "1000")
+	lab.SetPath(sim.Span(0, 1), sim.Span(1, 3), sim.Path{Delay: 50 * time.Millisecond})
+	lab.After(20*time.Millisecond, func() { must(t, done(hitsAt(lab, 1).Add(t.Context(), 7))) })
+	must(t, done(hitsAt(lab, 0).Reset(t.Context())))
+	lab.Advance(10 * time.Second)
+	everywhere(lab, hits, "7")
+	if all := storedAt(lab, 2); len(all) != 2 || all[1].Expires() != 0 {
+		t.Errorf("the counter has %d keys, want a part and an offset that lasts as long", len(all))
+	}
+}
+
+func TestWhatAResetKeepsForALostHostExpires(t *testing.T) {
+	t.Parallel()
+	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 1})
+	must(t, done(hitsAt(lab, 4).Add(t.Context(), 1000)))
+	everywhere(lab, hits, "1000")
+	lab.Cut(sim.Span(0, 4), sim.Span(4, 5))
+	lab.Kill(4)
+	lab.Advance(time.Minute)
+	must(t, done(lab.Node(0).Facts("").On(hearsay.Terms{Lease: true}).Counter("hits").Reset(t.Context())))
+	everywhere(lab, listedShares, "")
+	requireExpiry(t, lab)
+	if storedAt(lab, 0)[0].Leased() {
+		t.Error("the offset ends with the node that has reset the counter")
+	}
 }
 
 func TestARestoredShareCountsInFullAfterAReset(t *testing.T) {
