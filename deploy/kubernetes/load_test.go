@@ -20,7 +20,7 @@ func (o *operator) writeMeanwhile() (wantAll func()) {
 	var acknowledged []string
 	tried := 0
 	writer.Go(func() {
-		for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+		for turn := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-turn {
 			var list corev1.PodList
 			if o.api.get(o.t, "/api/v1/namespaces/"+o.namespace+"/pods", &list) != nil {
 				continue
