@@ -90,9 +90,12 @@ func (c Counter) settle(ctx context.Context, offsets []*facts.Entry) {
 	})
 }
 
-// isOffset reports whether an entry of a counter is an offset. Its value is a part's value after a 0, so a
+// isOffset reports whether an entry is an offset. Its value is a part's value after a 0, so a
 // release that knows no offsets takes it for a part that adds nothing.
-func isOffset(e *facts.Entry) bool { return len(e.Value()) > 1 && e.Value()[0] == 0 }
+func isOffset(e *facts.Entry) bool {
+	at := strings.Index(e.Key(), partMark)
+	return len(e.Value()) > 1 && e.Value()[0] == 0 && at > 0 && strings.HasPrefix(e.Key()[at:], counterMark)
+}
 
 // counting returns what a part adds to its counter, given the entry that follows it, or nil.
 func counting(part, next *facts.Entry) int64 {

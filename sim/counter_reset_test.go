@@ -148,6 +148,11 @@ func TestWhatAResetKeepsForALostHostExpires(t *testing.T) {
 	lab.Advance(time.Minute)
 	must(t, done(lab.Node(0).Facts("").On(hearsay.Terms{Lease: true}).Counter("hits").Reset(t.Context())))
 	everywhere(lab, listedShares, "")
+	for change := range lab.Node(1).Facts("").Watch(t.Context(), "hits") {
+		if change.Kind == hearsay.ChangeMerged {
+			t.Error("a new watch lists the counter")
+		}
+	}
 	requireExpiry(t, lab)
 	if storedAt(lab, 0)[0].Leased() {
 		t.Error("the offset ends with the node that has reset the counter")
