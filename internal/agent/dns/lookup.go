@@ -256,9 +256,9 @@ func (r *records) service(v *viewer, q question, domain string, kind uint16, pre
 	return out
 }
 
-// isTooOld reports whether a topic has external nodes, and the KV store that holds them is too old.
+// isTooOld reports whether a topic has only external nodes, and the KV store that holds them is too old.
 func (r *records) isTooOld(topic catalog.Topic) bool {
-	return r.cfg.storeTooOld() && r.cfg.Catalog.HasExternal(topic)
+	return r.cfg.storeTooOld() && r.cfg.Catalog.IsExternal(topic)
 }
 
 func (c *Config) storeTooOld() bool { return c.StoreTooOld != nil && c.StoreTooOld() }

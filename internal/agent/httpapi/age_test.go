@@ -80,7 +80,10 @@ func TestAnExternalNodeIsAsOldAsTheKVStore(t *testing.T) {
 	check(t, a.catalog.RegisterNode(t.Context(), catalog.External{
 		Node: catalog.Node{Name: "printer", Address: "192.0.2.1"}, Service: &catalog.Service{Name: "ipp"},
 	}))
-	for _, pattern := range strings.Fields(`catalog/service/SERVICE health/service/SERVICE health/checks/SERVICE query/SERVICE/execute
+	check(t, a.catalog.RegisterNode(t.Context(), catalog.External{
+		Node: catalog.Node{Name: "legacy", Address: "192.0.2.2"}, Service: &catalog.Service{Name: "web"},
+	}))
+	for _, pattern := range strings.Fields(`hearsay/services/SERVICE/watch catalog/service/SERVICE health/service/SERVICE health/checks/SERVICE query/SERVICE/execute
 		hearsay/services/SERVICE/instances catalog/node/NODE catalog/node-services/NODE health/node/NODE`) {
 		for _, c := range []struct {
 			service, node, cause string

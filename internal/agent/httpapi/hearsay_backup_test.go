@@ -57,7 +57,7 @@ func TestKeysOfAllTypesAreListed(t *testing.T) {
 	}
 }
 
-func TestABackupHasExternalNodes(t *testing.T) {
+func TestABackupIsExternalNodes(t *testing.T) {
 	node, url := writer(t)
 	from, err := catalog.Start(catalog.Config{Node: node, Logger: discard})
 	check(t, err)

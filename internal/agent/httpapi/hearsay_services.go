@@ -34,6 +34,7 @@ func (h *hearsayServices) watch(w http.ResponseWriter, r *http.Request, a *ask) 
 		return invalid("Last-Event-ID", last)
 	}
 	name := r.PathValue("name")
+	noteTopic(w, catalog.TopicService(name))
 	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		for {
 			if h.catalogue.await(ctx, catalog.TopicService(name), seen) != nil {

@@ -206,14 +206,17 @@ func (r *reader) Node(nameOrID string) *NodeView {
 	return nil
 }
 
-// HasExternal reports whether a topic is an external node, or a service with an instance on such a node.
-func (r *reader) HasExternal(t Topic) bool {
+// IsExternal reports whether a topic is an external node, or a service that has instances only on such nodes.
+func (r *reader) IsExternal(t Topic) bool {
 	if t.kind == topicNode {
 		h := r.hosts.find(t.name)
 		return h != nil && h.node.Member.IsZero()
 	}
-	isExternal := func(i Instance) bool { return i.Node.Member.IsZero() }
-	return t.kind == topicService && slices.ContainsFunc(r.Service(t.name).Instances, isExternal)
+	if t.kind != topicService {
+		return false
+	}
+	all := r.Service(t.name).Instances
+	return len(all) > 0 && !slices.ContainsFunc(all, func(i Instance) bool { return !i.Node.Member.IsZero() })
 }
 
 // NodeNamed returns the node with a name; nil if there is none.
