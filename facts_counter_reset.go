@@ -8,50 +8,53 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // Deleting the parts of a counter is not enough for a reset. A part holds its writer's total, so an addition that
 // crosses the deletion brings that whole total back. A reset therefore first records the total that it has seen in an
-// offset, which is subtracted whenever the part is there. An offset ends in one of three ways:
-//
-//   - The reset deletes it once the part cannot return.
-//   - The writer's next addition replaces the part and the offset with a new part.
-//   - It expires, if the reset could not find out what has become of the part.
+// offset, which is subtracted whenever the part is there. The offset ends when the writer's next addition replaces it and
+// the part with a new part, or when the reset finds that the part has not returned.
 
 // offsetMark follows the key of a part in the key of its offset, so no other key comes between the two.
 const offsetMark = "\x00"
 
-// offsetLife is how long an offset waits for its part, after any TTL of that part. By default, members are forgotten
-// after the same time.
+// offsetLife is how long an offset stays if its part is not expected back, or after the TTL of that part. By default,
+// members are forgotten after the same time.
 const offsetLife = 72 * time.Hour
 
 // Reset sets the counter to 0. Additions that have not reached this node yet may still count afterwards.
 //
 // If other nodes have added to the counter, Reset waits for the live members as [Facts.Confirm] does, whatever the terms.
-// While a member is out of reach, the counter keeps a small hidden entry for each of those nodes for three days.
+// For each of those nodes that is out of reach, the counter keeps a small hidden entry.
 func (c Counter) Reset(ctx context.Context) (Dot, error) {
 	var offsets []*facts.Entry
+	var first wire.Dot
 	now := c.facts.Now()
 	dot, err := c.facts.parts(ctx, "reset counter", c.key, func(p *partWriter) {
+		first = p.machine.SharedDot()
 		parts := slices.DeleteFunc(p.held(counterMark), isOffset)
 		for _, part := range parts {
-			if writer := part.Dot().Origin; writer != p.machine.SharedDot().Origin && p.isPartOf(part.Key(), writer) {
-				p.putOffset(part.Key()+offsetMark, "\x00"+part.Value(), offsetLife+remaining(part, now))
+			if writer := part.Dot().Origin; writer != first.Origin && p.isPartOf(part.Key(), writer) {
+				p.putOffset(part.Key()+offsetMark, "\x00"+part.Value(), offsetTTL(part, now))
 			}
 		}
 		p.remove(parts)
 		offsets = p.held(counterMark)
 	})
 	if err == nil && len(offsets) > 0 {
-		c.settle(ctx, offsets)
+		c.dropOffsets(ctx, offsets, first)
 	}
 	return dot, err
 }
 
-// remaining returns the rest of an entry's TTL, or 0 if it has none.
-func remaining(e *facts.Entry, now time.Time) time.Duration {
-	return max(time.UnixMilli(int64(e.Expires())).Sub(now), 0)
+// offsetTTL returns a TTL that outlasts a part, although its writer may extend that of the part; 0 if the part has none.
+func offsetTTL(part *facts.Entry, now time.Time) time.Duration {
+	if part.Expires() == 0 {
+		return 0
+	}
+	return time.UnixMilli(int64(part.Expires())).Add(offsetLife).Sub(now)
 }
 
 // isPartOf reports whether a key is that of a part to which a node adds, or of its offset.
@@ -67,24 +70,32 @@ func (p *partWriter) putOffset(key, value string, ttl time.Duration) {
 	p.facts = callers
 }
 
-// settle waits for the additions that have crossed a reset. It then makes an offset permanent if its part is back for good,
-// and deletes it if the part cannot return. The reset is in effect by then, so failures are not reported.
-func (c Counter) settle(ctx context.Context, offsets []*facts.Entry) {
+// dropOffsets waits for the additions that have crossed a reset, whose writes began at a dot. It then deletes the offsets
+// whose writers have responded without bringing the part back. If such an addition may still be on its way, as after a
+// partition, the offset expires instead. The reset is in effect by then, so failures are not reported.
+func (c Counter) dropOffsets(ctx context.Context, offsets []*facts.Entry, first wire.Dot) {
 	f := c.facts.On(Terms{})
 	lacking, err := f.Confirm(ctx)
+	if err != nil {
+		return
+	}
 	doubtful, checked := f.checkReach(ctx)
-	heardAll := err == nil && len(lacking) == 0 && checked && !doubtful
 	_, _ = f.On(Terms{NoSync: true}).parts(ctx, "reset counter", c.key, func(p *partWriter) {
-		missing := p.machine.Freshness().Missing
+		unheard := slices.Clone(p.machine.Freshness().Missing)
+		for i := range lacking {
+			unheard = append(unheard, lacking[i].ID)
+		}
 		for _, offset := range offsets {
-			key := offset.Key()
-			part, held := p.machine.Shared(strings.TrimSuffix(key, offsetMark)), p.machine.Shared(key)
-			switch {
-			case held == nil || held.Dot() != offset.Dot(): // its writer or another reset has dealt with it
-			case part != nil && part.Expires() == 0:
-				p.putOffset(key, offset.Value(), 0)
-			case part == nil && heardAll && !slices.ContainsFunc(missing, func(id member.NodeID) bool { return p.isPartOf(key, id) }):
+			key, dot := offset.Key(), offset.Dot()
+			isWriter := func(id member.NodeID) bool { return p.isPartOf(key, id) }
+			isNew := dot.Origin == first.Origin && dot.Epoch == first.Epoch && dot.Seq >= first.Seq
+			switch held := p.machine.Shared(key); {
+			case held == nil || held.Dot() != dot: // its writer or another reset has dealt with it
+			case p.machine.Shared(strings.TrimSuffix(key, offsetMark)) != nil || slices.ContainsFunc(unheard, isWriter):
+			case isNew && checked && !doubtful:
 				p.erase([]*facts.Entry{offset})
+			case offset.Expires() == 0:
+				p.putOffset(key, offset.Value(), offsetLife)
 			}
 		}
 	})

@@ -43,6 +43,14 @@ func requireExpiry(t *testing.T, lab *sim.Lab) {
 	}
 }
 
+// requireLastingOffset fails the test unless the counter has a part, and an offset that does not expire.
+func requireLastingOffset(t *testing.T, lab *sim.Lab) {
+	t.Helper()
+	if all := storedAt(lab, 2); len(all) != 2 || all[1].Expires() != 0 {
+		t.Errorf("the counter has %d keys, want a part and an offset that lasts as long", len(all))
+	}
+}
+
 // requireNoKeys fails the test unless the counter takes no space at any node.
 func requireNoKeys(t *testing.T, lab *sim.Lab) {
 	t.Helper()
@@ -59,7 +67,7 @@ func TestAResetRemovesTheOldTotalOfANodeThatKeepsAdding(t *testing.T) {
 	for seed := range uint64(10) {
 		lab := sim.New(t, sim.Options{Nodes: 3, Seed: seed + 1})
 		must(t, done(hitsAt(lab, 1).Add(t.Context(), 1000)))
-		everywhere(lab, hits, "1000")
+		lab.Advance(15 * time.Second) // until all nodes know that they are current
 		for i := range 200 {
 			lab.After(time.Duration(i)*100*time.Microsecond, func() { must(t, done(hitsAt(lab, 1).Add(t.Context(), 1))) })
 		}
@@ -99,6 +107,7 @@ func TestAResetKeepsOnlyWhatANodeBehindAPartitionAddsLater(t *testing.T) {
 	for _, cutBefore := range []time.Duration{0, 3 * time.Second, time.Minute} {
 		lab := resetWhileApart(t, hearsay.Terms{}, cutBefore)
 		everywhere(lab, listedShares, "7")
+		requireLastingOffset(t, lab)
 		must(t, done(hitsAt(lab, 4).Add(t.Context(), 2)))
 		everywhere(lab, hits, "9")
 		lab.Advance(time.Minute)
@@ -131,22 +140,18 @@ func TestTheOffsetOfAnAdditionThatCrossesAResetIsPermanent(t *testing.T) {
 	lab.SetPath(sim.Span(0, 1), sim.Span(1, 3), sim.Path{Delay: 50 * time.Millisecond})
 	lab.After(20*time.Millisecond, func() { must(t, done(hitsAt(lab, 1).Add(t.Context(), 7))) })
 	must(t, done(hitsAt(lab, 0).Reset(t.Context())))
-	lab.Advance(10 * time.Second)
 	everywhere(lab, hits, "7")
-	if all := storedAt(lab, 2); len(all) != 2 || all[1].Expires() != 0 {
-		t.Errorf("the counter has %d keys, want a part and an offset that lasts as long", len(all))
-	}
+	requireLastingOffset(t, lab)
 }
 
-func TestWhatAResetKeepsForALostHostExpires(t *testing.T) {
+func TestWhatAResetKeepsBesideAnUnrelatedFailureExpires(t *testing.T) {
 	t.Parallel()
 	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 1})
-	must(t, done(hitsAt(lab, 4).Add(t.Context(), 1000)))
+	must(t, done(hitsAt(lab, 1).Add(t.Context(), 1000)))
 	everywhere(lab, hits, "1000")
-	lab.Cut(sim.Span(0, 4), sim.Span(4, 5))
-	lab.Kill(4)
-	lab.Advance(time.Minute)
+	lab.Pause(4)
 	must(t, done(lab.Node(0).Facts("").On(hearsay.Terms{Lease: true}).Counter("hits").Reset(t.Context())))
+	lab.Resume(4)
 	everywhere(lab, listedShares, "")
 	for change := range lab.Node(1).Facts("").Watch(t.Context(), "hits") {
 		if change.Kind == hearsay.ChangeMerged {
@@ -157,6 +162,19 @@ func TestWhatAResetKeepsForALostHostExpires(t *testing.T) {
 	if storedAt(lab, 0)[0].Leased() {
 		t.Error("the offset ends with the node that has reset the counter")
 	}
+}
+
+func TestALaterResetLetsTheOffsetOfAnIdleWriterExpire(t *testing.T) {
+	t.Parallel()
+	lab := sim.New(t, sim.Options{Nodes: 5, Seed: 1})
+	must(t, done(hitsAt(lab, 4).Add(t.Context(), 1000)))
+	everywhere(lab, hits, "1000")
+	lab.Cut(sim.Span(0, 4), sim.Span(4, 5))
+	must(t, done(hitsAt(lab, 0).Reset(t.Context())))
+	lab.Heal()
+	lab.Advance(time.Minute)
+	must(t, done(hitsAt(lab, 0).Reset(t.Context())))
+	requireExpiry(t, lab)
 }
 
 func TestARestoredShareCountsInFullAfterAReset(t *testing.T) {
