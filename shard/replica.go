@@ -15,16 +15,6 @@ type vector map[uint64]uint64
 
 func (v vector) has(d dot) bool { return v[d.Writer] >= d.N }
 
-// hasTag reports whether the vector has all dots of a [record.tag].
-func (v vector) hasTag(tag string) bool {
-	for in := (reader{rest: tag}); in.more(); {
-		if !v.has(dot{in.id(), in.number()}) {
-			return false
-		}
-	}
-	return true
-}
-
 func (v vector) includes(other vector) bool {
 	for writer, n := range other {
 		if v[writer] < n {
@@ -71,6 +61,10 @@ func (r record) tag() string {
 		b = binary.AppendUvarint(appendID(b, v.Writer), v.N)
 	}
 	return string(b)
+}
+
+func (r record) has(d dot) bool {
+	return slices.ContainsFunc(r.versions(make([]version, 0, 2)), func(v version) bool { return v.dot == d })
 }
 
 func (r record) valueBytes() (n int) {
@@ -209,10 +203,20 @@ func (r *replica) joinReceipts(other *replica) (repeated []dot) {
 	return repeated
 }
 
+// hasReplaced reports whether this copy has seen all versions of a [record.tag], and a key's record has none of them.
+func (r *replica) hasReplaced(tag string, now record) bool {
+	for in := (reader{rest: tag}); in.more(); {
+		if d := (dot{in.id(), in.number()}); !r.seen.has(d) || now.has(d) {
+			return false
+		}
+	}
+	return true
+}
+
 // holds reports whether some key has the value of a dot. It visits all keys.
 func (r *replica) holds(d dot) bool {
 	for _, record := range r.records {
-		if slices.ContainsFunc(record.versions(make([]version, 0, 2)), func(v version) bool { return v.dot == d }) {
+		if record.has(d) {
 			return true
 		}
 	}

@@ -103,3 +103,22 @@ func TestACopyKnowsItsEarliestExpiry(t *testing.T) {
 		t.Errorf("expiry = %d, want 10", r.expiry)
 	}
 }
+
+func TestASwapIsWithdrawnOnlyIfItsVersionsAreKnownAndGone(t *testing.T) {
+	base, rival, unseen := version{dot: dot{1, 1}}, version{dot: dot{2, 1}}, version{dot: dot{1, 2}}
+	r := &replica{seen: vector{1: 1, 2: 1}}
+	for i, c := range []struct {
+		swapped, now record
+		want         bool
+	}{
+		{recordOf(base), recordOf(rival), true},
+		{recordOf(base), "", true},
+		{"", recordOf(rival), true},
+		{recordOf(base), recordOf(base, rival), false},
+		{recordOf(unseen), recordOf(base), false},
+	} {
+		if got := r.hasReplaced(c.swapped.tag(), c.now); got != c.want {
+			t.Errorf("case %d: got %t", i, got)
+		}
+	}
+}

@@ -139,7 +139,7 @@ func (h *host) execute(s *shard, q request) (status, record) {
 	case q.op == opSwap && q.version != old.tag():
 		return statusConflict, ""
 	case q.op == opWithdraw:
-		if !s.seen.hasTag(q.version) { // the swap may hold the only trace of a write that this owner lacks
+		if !s.hasReplaced(q.version, old) { // the swap has replaced those versions, so their effect would go with it
 			return statusOK, ""
 		}
 		c.record = old
