@@ -73,8 +73,7 @@ func TestProgramsFindEachOthersServices(t *testing.T) {
 				news = append(news, addrs(found))
 			}
 		}()
-		time.Sleep(20 * time.Second) // a node without seeds may wait up to 10 s
-		synctest.Wait()
+		synctest.Sleep(20 * time.Second) // a node without seeds may wait up to 10 s
 		both := []string{"10.0.0.2:6379", "10.0.0.3:6379"}
 		if found := addrs(all[0].Find("cache", "eu")); !slices.Equal(found, both) || !slices.Equal(news[len(news)-1], both) {
 			t.Fatalf("found %v, watched %v", found, news)
@@ -85,16 +84,14 @@ func TestProgramsFindEachOthersServices(t *testing.T) {
 		if err := all[1].Report("cache", Failing, "disk full"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if last := news[len(news)-1]; !slices.Equal(last, both[1:]) {
 			t.Errorf("watched %v while one fails", last)
 		}
 		if found := all[0].All("cache"); found[0].Health != Failing || found[0].Reason != "Service 'cache' check: disk full" {
 			t.Errorf("the failing one is %+v", found[0])
 		}
-		time.Sleep(time.Minute) // no instance reports its health
-		synctest.Wait()
+		synctest.Sleep(time.Minute) // no instance reports its health
 		if last := news[len(news)-1]; len(last) != 0 {
 			t.Errorf("the watch still has %v after the TTL expired", last)
 		}
@@ -102,8 +99,7 @@ func TestProgramsFindEachOthersServices(t *testing.T) {
 		if err := all[2].Deregister("cache"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if len(news) != told || len(all[0].All("cache")) != 1 {
 			t.Errorf("watched %v though nothing has changed", news[told:])
 		}
@@ -128,8 +124,7 @@ func TestAWatchTellsOfMetadata(t *testing.T) {
 			if err := all[1].Register(Service{Name: "cache", Port: 1, Meta: map[string]string{"shard": shard}}); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(20 * time.Second) // as above
-			synctest.Wait()
+			synctest.Sleep(20 * time.Second) // as above
 		}
 		if !slices.Equal(shards, []string{"1", "2"}) {
 			t.Errorf("watched %v", shards)
@@ -159,8 +154,7 @@ func TestAWatchTellsOfANewReason(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if want := []string{"", "Service 'cache' check: disk 80%", "Service 'cache' check: disk 90%"}; !slices.Equal(reasons, want) {
 			t.Errorf("watched %q", reasons)
 		}

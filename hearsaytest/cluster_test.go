@@ -157,8 +157,7 @@ func TestLatencyAndLossApplyToTheGivenNodes(t *testing.T) {
 				}
 			}
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if got[1] != 200 || got[2] < 50 || got[2] > 150 {
 			t.Errorf("of 200 datagrams each, %v arrived", got[1:])
 		}

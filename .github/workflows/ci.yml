@@ -29,7 +29,7 @@ jobs:
     timeout-minutes: 150
     # The steps install Debian's packages as root, and create namespaces and cgroups.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -37,6 +37,9 @@ jobs:
           fetch-depth: 0 # the tests build earlier releases from the history
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: actions/cache@v4
         with:
           path: |

@@ -13,12 +13,11 @@ import (
 // expandAddress fills in a host that is a template of go-sockaddr, as Consul does at each start. A port
 // may follow the template.
 func expandAddress(setting, text string) (string, error) {
-	end := strings.LastIndex(text, "}}")
-	if end < 0 {
+	form, port, isTemplate := strings.CutLast(text, "}}")
+	if !isTemplate {
 		return text, nil
 	}
-	form, port := text[:end+len("}}")], text[end+len("}}"):]
-	host, err := template.Parse(form)
+	host, err := template.Parse(form + "}}")
 	if err != nil {
 		return "", fmt.Errorf("%w: %s %q: %w", agent.ErrConfig, setting, text, err)
 	}

@@ -116,8 +116,8 @@ func (l lives) eventsTo(list []life, complete bool) []api.Event {
 // line describes a member as Serf does: its name, address, role and tags, with tabs between them.
 func (l lives) line(m *api.Member) []byte {
 	host := m.Address
-	if i := strings.LastIndexByte(host, ':'); i >= 0 {
-		host = strings.Trim(host[:i], "[]")
+	if before, _, hasPort := strings.CutLast(host, ":"); hasPort {
+		host = strings.Trim(before, "[]")
 	}
 	return []byte(m.Name + "\t" + host + "\t" + cmp.Or(l[m.ID].tags, "\t") + "\n")
 }

@@ -216,8 +216,7 @@ func TestChangesAreGathered(t *testing.T) {
 		k.Run(full)
 		for range 10 {
 			k.Touch()
-			time.Sleep(SaveDelay / 10)
-			synctest.Wait()
+			synctest.Sleep(SaveDelay / 10)
 		}
 		if done, _ := k.Saves(); done != 2 { // the first was by Open
 			t.Errorf("%d saves after ten changes within the delay, want 2", done)
@@ -250,14 +249,12 @@ func TestFailingDiskIsTriedAgain(t *testing.T) {
 		if err := k.Flush(t.Context()); !errors.Is(err, snapshot.ErrDegraded) || k.Problem() == "" {
 			t.Fatalf("flush to a full disk: %v, problem %q", err, k.Problem())
 		}
-		time.Sleep(7*SaveDelay - 1) // pauses of 2 and 4 times the delay
-		synctest.Wait()
+		synctest.Sleep(7*SaveDelay - 1) // pauses of 2 and 4 times the delay
 		if done, failed := k.Saves(); done != 1 || failed != 3 {
 			t.Errorf("%d saves and %d failures, want 1 and 3", done, failed)
 		}
 		disk.full.Store(false)
-		time.Sleep(retryMax)
-		synctest.Wait()
+		synctest.Sleep(retryMax)
 		if done, _ := k.Saves(); done != 2 || k.Problem() != "" {
 			t.Errorf("%d saves after the disk recovered, problem %q", done, k.Problem())
 		}

@@ -41,8 +41,7 @@ func TestOnlyTheRunAfterACrashBeginsWithAMarker(t *testing.T) {
 			}
 			mustSucceed(t, c.Restart(0))
 			subscribe(c.Node(0), 2, "blocks")
-			time.Sleep(time.Minute)
-			synctest.Wait()
+			synctest.Sleep(time.Minute)
 			if want := map[bool][3]int{true: {1, 1, 0}}[crash]; missed != want {
 				t.Errorf("in run %d, the subscriptions have missed %v, want %v", run, missed, want)
 			}

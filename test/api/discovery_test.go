@@ -45,8 +45,7 @@ func TestDiscoveryKeepsWhoFailedTogether(t *testing.T) {
 		if meta := found.MetaOf(nodes[7].Self().ID); string(meta["service"]) != "db" {
 			t.Errorf("discovery shows the metadata %v for the silent member", meta)
 		}
-		time.Sleep(10 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Minute)
 		if _, known := found.LookupID(nodes[7].Self().ID); known || found.Held() != 0 || found.MetaOf(nodes[7].Self().ID) != nil {
 			t.Error("the silent member is still discovered after ten minutes")
 		}

@@ -88,8 +88,7 @@ func TestFactsReachTheDiskWithoutSync(t *testing.T) {
 		n := v.start(1, onDisk(dir))
 		for i := range 3 {
 			putFacts(t, n, i, i+1, 1)
-			time.Sleep(1100 * time.Millisecond)
-			synctest.Wait()
+			synctest.Sleep(1100 * time.Millisecond)
 			if got := countFacts(newVirtual(t).start(1, onDisk(crashed(t, dir)))); got != i+1 {
 				t.Errorf("%d facts after a crash, want %d", got, i+1)
 			}
@@ -149,8 +148,7 @@ func TestDamageOnOneDiskDeletesNoFacts(t *testing.T) {
 			putFacts(t, n, i, i+1, 500)
 			mustSucceed(t, n.Sync(t.Context()))
 		}
-		time.Sleep(3 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(3 * time.Second)
 		dir = crashed(t, dir)
 		mustSucceed(t, n.Close())
 		files, _ := filepath.Glob(filepath.Join(dir, "facts", "snapshot-*"))

@@ -33,8 +33,7 @@ func TestASeedThatRestartsLearnsWhatItMissed(t *testing.T) {
 		if _, err := nodes[2].Join(t.Context(), addrOf(1).String()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(30 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(30 * time.Second)
 		if alive := seed.Stats().Alive; missed != 1 || alive != 3 {
 			t.Errorf("it has missed %d messages and lists %d live members, want 1 and 3", missed, alive)
 		}

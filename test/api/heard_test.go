@@ -59,8 +59,7 @@ func TestMessagesWaitForANodeThatRestarts(t *testing.T) {
 						})
 					}
 				})
-				time.Sleep(time.Minute)
-				synctest.Wait()
+				synctest.Sleep(time.Minute)
 				if slices.Sort(got); !slices.Equal(got, c.want) || missed != c.lost {
 					t.Errorf("got %q and missed %d, want %q and %d", got, missed, c.want, c.lost)
 				}

@@ -235,8 +235,7 @@ func TestADatagramUnderAnotherKeyIsCounted(t *testing.T) {
 		if err := driverOf(b).Transport.Send(addrOf(1), sealed); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if got := dropped(t, a, "unknown_key"); got != 1 {
 			t.Errorf("unknown_key = %d, want 1", got)
 		}

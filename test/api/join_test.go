@@ -73,8 +73,7 @@ func TestARolledBackNodeIsHeardOnDatagrams(t *testing.T) {
 		n := v.start(2, func(c *Config) { c.Epoch = 5 })
 		v.await("the later epoch", func() bool { m, _ := first.LookupID(n.Self().ID); return m.Epoch > 7 })
 		refused := dropped(t, first, "replay")
-		time.Sleep(30 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(30 * time.Second)
 		if got := dropped(t, first, "replay"); got > refused+1 { // one may have been on its way
 			t.Errorf("%d datagrams refused as replays", got-refused)
 		}
@@ -106,8 +105,7 @@ func TestAWrongRingNeverJoinsAndSaysWhy(t *testing.T) {
 				if joined != 0 || !errors.Is(err, c.why) {
 					t.Errorf("Join = %d, %v, want %v", joined, err, c.why)
 				}
-				time.Sleep(10 * time.Minute)
-				synctest.Wait()
+				synctest.Sleep(10 * time.Minute)
 				if len(a.Members()) != 1 || len(b.Members()) != 1 {
 					t.Errorf("members: %d and %d, want each alone", len(a.Members()), len(b.Members()))
 				}

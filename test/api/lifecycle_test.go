@@ -223,8 +223,7 @@ func TestAnIdleNodeHasAtMostThreeGoroutines(t *testing.T) {
 		v := newVirtual(t)
 		before := inBubble()
 		v.cluster(10)
-		time.Sleep(time.Minute) // until streams have closed and seeding is idle
-		synctest.Wait()
+		synctest.Sleep(time.Minute) // until streams have closed and seeding is idle
 		if got := inBubble() - before; got > 30 {
 			t.Errorf("%d goroutines for ten nodes, want at most 30", got)
 		}

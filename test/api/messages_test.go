@@ -250,8 +250,7 @@ func TestABurstSharesDatagrams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		nodes := v.cluster(4)
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		before := nodes[0].Stats().DatagramsSent
 		const burst = 200
 		for range burst {

@@ -35,15 +35,13 @@ func TestASeedThatComesUpLaterIsJoined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		late := v.start(2)
-		time.Sleep(time.Hour)
-		synctest.Wait()
+		synctest.Sleep(time.Hour)
 		if got := len(late.Members()); got != 1 {
 			t.Fatalf("%d members before there is a seed", got)
 		}
 		v.start(1)
 		// The back-off grows to 5 s, to which jitter adds up to a half.
-		time.Sleep(seeding.RetryMax*3/2 + time.Second)
-		synctest.Wait()
+		synctest.Sleep(seeding.RetryMax*3/2 + time.Second)
 		if got := len(late.Members()); got != 2 {
 			t.Errorf("%d members, want 2", got)
 		}
@@ -60,8 +58,7 @@ func TestANodeAlsoJoinsThroughMembersThatItKnows(t *testing.T) {
 		if _, err := other.Join(t.Context(), addrOf(2).String()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		if got := n.Stats().Joins; got != 1 {
 			t.Errorf("%d joins, want 1", got)
 		}
@@ -103,8 +100,7 @@ func TestSeedsAreResolvedAgain(t *testing.T) {
 		n := v.start(2, func(c *Config) {
 			c.Seeds, c.Resolver, c.Logger = []string{"seed.example"}, resolver, logs.logger()
 		})
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		if got := logs.count("seeds not resolved, retrying"); got != 1 {
 			t.Errorf("%d warnings of one problem, want 1", got)
 		}
@@ -113,8 +109,7 @@ func TestSeedsAreResolvedAgain(t *testing.T) {
 		resolver.mu.Lock()
 		before := resolver.asked
 		resolver.mu.Unlock()
-		time.Sleep(10 * seeding.Interval)
-		synctest.Wait()
+		synctest.Sleep(10 * seeding.Interval)
 		resolver.mu.Lock()
 		defer resolver.mu.Unlock()
 		if got := resolver.asked - before; got < 6 || got > 20 {
@@ -131,8 +126,7 @@ func TestANodeDoesNotJoinItself(t *testing.T) {
 			c.Advertise = "10.7.7.7"
 			c.Seeds = []string{"10.7.7.7", addrOf(1).String()}
 		})
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		s := n.Stats()
 		if len(n.Members()) != 1 || s.JoinFailures > 1 {
 			t.Errorf("%d members, %d failed joins, want 1 and at most 1", len(n.Members()), s.JoinFailures)

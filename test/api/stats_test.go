@@ -91,8 +91,7 @@ func TestDropsAreCountedAndWarnedOfNowAndThen(t *testing.T) {
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
-		time.Sleep(2 * warnings)
-		synctest.Wait()
+		synctest.Sleep(2 * warnings)
 		reason := ""
 		for _, d := range n.Stats().Drops {
 			if d.Count > 0 {
@@ -169,8 +168,7 @@ func TestDatagramsThatAreNotTakenAreCounted(t *testing.T) {
 					t.Fatal(err)
 				}
 				n := v.start(2, func(c *Config) { c.Transport = refusing{tr, why} })
-				time.Sleep(5 * time.Second) // the join goes by stream, the probes do not
-				synctest.Wait()
+				synctest.Sleep(5 * time.Second) // the join goes by stream, the probes do not
 				if got := dropped(t, n, reason); got == 0 {
 					t.Errorf("%s is not counted", reason)
 				}
@@ -196,8 +194,7 @@ func TestLargeDatagramsArriveAfterTheFirst(t *testing.T) {
 			if err := later.Send(n.Self().Addr, make([]byte, transport.MaxPacket)); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(time.Second)
-			synctest.Wait()
+			synctest.Sleep(time.Second)
 		}
 		if got := n.Stats().DatagramsReceived; got != 2 {
 			t.Errorf("%d datagrams received, want the last 2 of 3", got)

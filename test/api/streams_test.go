@@ -36,8 +36,7 @@ func TestStreamsAreSharedAndCloseWhenIdle(t *testing.T) {
 				t.Errorf("%s sent %d bytes over %d streams", n.Self().Name, s.StreamBytesSent, s.StreamsOpened)
 			}
 		}
-		time.Sleep(12 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(12 * time.Second)
 		for _, n := range nodes {
 			if s := n.Stats(); s.StreamsOpen != 0 {
 				t.Errorf("%s keeps %d idle streams", n.Self().Name, s.StreamsOpen)
@@ -92,8 +91,7 @@ func TestStrangersWhoSayNothingAreWaitedFor(t *testing.T) {
 		if joined != 1 || err != nil {
 			t.Errorf("Join behind silent strangers = %d, %v", joined, err)
 		}
-		time.Sleep(seal.HandshakeTimeout)
-		synctest.Wait()
+		synctest.Sleep(seal.HandshakeTimeout)
 		if got := dropped(t, n, "stream_timeout"); got != streams.InboundMax {
 			t.Errorf("stream_timeout = %d, want %d", got, streams.InboundMax)
 		}

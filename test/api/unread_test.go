@@ -84,8 +84,7 @@ func heardAfterRestart(t *testing.T, v *virtual, n *Node) (got string) {
 			})
 		}
 	})
-	time.Sleep(time.Minute)
-	synctest.Wait()
+	synctest.Sleep(time.Minute)
 	return got
 }
 

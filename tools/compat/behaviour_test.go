@@ -30,7 +30,7 @@ func module(t *testing.T, pattern string) (dir string) {
 	for _, name := range names {
 		write(t, filepath.Join(dir, filepath.Base(name)), strings.ReplaceAll(read(t, name), hearsay+"/compat/memberlist", memberlist))
 	}
-	write(t, filepath.Join(dir, "go.mod"), "module example.com/program\n\ngo 1.26.0\n\nrequire "+memberlist+" v0.7.0\n")
+	write(t, filepath.Join(dir, "go.mod"), "module example.com/program\n\ngo 1.27.0\n\nrequire "+memberlist+" v0.7.0\n")
 	write(t, filepath.Join(dir, "go.sum"), read(t, filepath.Join(compatDir, "go.sum")))
 	return dir
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"uuid"
 )
 
 // Limits. Every member holds all records, so they bound the memory of each agent.
@@ -145,7 +146,7 @@ func (h *Hash) UnmarshalText(text []byte) error {
 // UUID returns random bytes as a UUID of version 4 (RFC 9562).
 func UUID(b [16]byte) string {
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+	return uuid.UUID(b).String()
 }
 
 var (

@@ -56,7 +56,7 @@ func Read(r io.Reader) (*api.Backup, error) {
 	switch {
 	case in.err != nil:
 		return nil, in.err
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+	case plaintext.EndsEarly(err):
 		return nil, fmt.Errorf("%w: it ends too early", ErrInvalid)
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)

@@ -137,16 +137,14 @@ func (c *cluster) await(what string, so func() bool) time.Duration {
 		if time.Since(begun) > 5*time.Minute {
 			c.t.Fatalf("%s: timed out after five minutes", what)
 		}
-		time.Sleep(time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(time.Millisecond)
 	}
 	return time.Since(begun)
 }
 
 // pass advances time by d.
 func (c *cluster) pass(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 // must fails the test if err is not nil.

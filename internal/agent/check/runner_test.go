@@ -59,8 +59,7 @@ func TestThousandsOfChecksKeepTheirIntervals(t *testing.T) {
 		for i := range checks {
 			r.StartJob(l.job(catalog.Definition{ID: fmt.Sprint(i), HTTP: "x", Interval: interval}))
 		}
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		l.Lock()
 		defer l.Unlock()
 		early := 0
@@ -102,13 +101,11 @@ func TestChecksThatHangLeaveNoMoreSlotsThanThereAre(t *testing.T) {
 		for i := range 10 {
 			r.StartJob(l.job(catalog.Definition{ID: fmt.Sprint(i), HTTP: "x", Interval: time.Second}))
 		}
-		time.Sleep(5 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(5 * time.Second)
 		for i := range 10 {
 			r.Stop(fmt.Sprint(i))
 		}
-		time.Sleep(5 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(5 * time.Second)
 		if most != 3 || running != 0 || len(l.times) != 0 {
 			t.Errorf("%d checks ran at once, %d are still running, %d were observed", most, running, len(l.times))
 		}

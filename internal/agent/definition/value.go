@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/hcl/hcl/parser"
 	"github.com/hashicorp/hcl/hcl/scanner"
 	"github.com/hashicorp/hcl/hcl/token"
+	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
 // value is a part of a text, with its position.
@@ -197,10 +198,10 @@ func (r *jsonReader) position(at int) position {
 func (r *jsonReader) explain(err error) error {
 	var syntax *json.SyntaxError
 	switch {
+	case plaintext.EndsEarly(err):
+		return r.position(len(r.text)).errorf("unexpected end of the text, within an object")
 	case errors.As(err, &syntax):
 		return r.next(int(syntax.Offset)-1).errorf("%s", syntax.Error())
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return r.position(len(r.text)).errorf("unexpected end of the text, within an object")
 	}
 	return err
 }

@@ -79,8 +79,7 @@ func TestAClientThatAlternatesBetweenAgentsBlocksAndDisturbsNobody(t *testing.T)
 		agents, seen := []*indexes{newIndexes(ws), newIndexes(ws)}, uint64(0)
 		for change := range uint64(3) {
 			f.set(pairAt("a", gossiped+change, "application/json"), nil)
-			time.Sleep(time.Second)
-			synctest.Wait()
+			synctest.Sleep(time.Second)
 			before, _ := readKey(t, agents[0], 0)
 			for turn := range 8 {
 				time.Sleep(time.Millisecond)

@@ -308,8 +308,7 @@ func TestReadersUnderConstantChangeGetNothingOldAndLeaveNothingBehind(t *testing
 		if _, err := c.get(&failing); !errors.Is(err, errors.ErrUnsupported) {
 			t.Errorf("a read that fails returns %v", err)
 		}
-		time.Sleep(answersAge)
-		synctest.Wait()
+		synctest.Sleep(answersAge)
 		if c.bytes != 0 || c.queue.Len() != 0 || len(c.byQuery) != 0 {
 			t.Errorf("%d bytes, %d parts and %d queries are left", c.bytes, c.queue.Len(), len(c.byQuery))
 		}

@@ -53,8 +53,7 @@ func TestReadersGetOneChangeForEachWriteAndExpiry(t *testing.T) {
 					_, err := facts.On(hearsay.Terms{TTL: 25 * time.Second}).Put(ctx, fmt.Sprint(i), "")
 					check(t, err)
 				}
-				time.Sleep(3 * time.Minute)
-				synctest.Wait()
+				synctest.Sleep(3 * time.Minute)
 				cancel()
 				readers.Wait()
 

@@ -357,8 +357,7 @@ func testWaitingQuery(t *testing.T, rows, size int) {
 				t.Errorf("the response has %d rows: %v", len(n.rows), err)
 			}
 		})
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		runtime.GC()
 		if len(reads) != 1 || reads[0].Value() != nil {
 			t.Errorf("after %d reads, the first list is at %p; want one read, whose list is freed", len(reads), reads[0].Value())

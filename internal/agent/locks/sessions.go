@@ -3,13 +3,13 @@ package locks
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+	"uuid"
 )
 
 // revokeAbove is the life above which the leases of a destroyed session are revoked. Shorter leases cannot pile up in etcd.
@@ -75,11 +75,7 @@ func (s *Store) revokeLong(ctx context.Context, se *leasedSession, stopwatchLeas
 	}
 }
 
-func newID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // it never fails
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
+func newID() string { return uuid.NewV4().String() }
 
 // grantLeases sets the leases of a session, and returns that of its stopwatch, if it needs one. It asks for all leases
 // at once, so that etcd can write them to its disks together.

@@ -135,7 +135,7 @@ func (s *Sieve) end(err error, offset int64) {
 		return
 	case s.text.N == 0:
 		err = fmt.Errorf("an entry is longer than %d bytes", entryMax)
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+	case plaintext.EndsEarly(err):
 		err = errors.New("the list ended early")
 	}
 	s.err, s.errLine = fmt.Errorf("after entry %d: %w", s.count, err), s.lines.Next(offset)

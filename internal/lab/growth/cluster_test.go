@@ -66,8 +66,7 @@ func newCluster(t *testing.T, timing hearsay.Timing) *cluster {
 		c.check(err)
 	}
 	c.watch(c.nodes[1])
-	time.Sleep(10 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(10 * time.Second)
 	return c
 }
 

@@ -162,8 +162,7 @@ func (h *realHosts) setCut(p *program, isCut bool) {
 }
 
 func (h *realHosts) pass(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 func (h *realHosts) elapsed() time.Duration { return time.Since(h.began) }

@@ -100,8 +100,7 @@ func data(size int) []byte { return wire.AppendBody(nil, wire.TypeRelay, make([]
 // send sends a payload to a host, and lets some time pass.
 func (h *host) send(to int, payload []byte, then time.Duration) {
 	h.pool.Send(identity(to).ID(), addrOf(to), payload, nil)
-	time.Sleep(then)
-	synctest.Wait()
+	synctest.Sleep(then)
 }
 
 func (h *host) want(t *testing.T, frames int, opened, open uint64) {

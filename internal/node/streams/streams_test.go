@@ -171,8 +171,7 @@ func TestFramesForTheUnreachableAreCounted(t *testing.T) {
 		for i := range 3 {
 			pool.Send(identity(8).ID(), addrOf(8), fmt.Append(nil, i), nil)
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if got := pool.dropped(drops.StreamDial); got != 3 {
 			t.Errorf("stream_unreachable = %d, want 3", got)
 		}
@@ -197,8 +196,7 @@ func TestTooMuchForOnePeerIsCounted(t *testing.T) {
 		if queueFull == 0 || queueFull >= count {
 			t.Errorf("stream_queue_full = %d of %d", queueFull, count)
 		}
-		time.Sleep(idleAccepted + time.Second) // nothing moves
-		synctest.Wait()
+		synctest.Sleep(idleAccepted + time.Second) // nothing moves
 		if lost := pool.dropped(drops.StreamLost); lost+queueFull != count {
 			t.Errorf("%d lost and %d refused of %d", lost, queueFull, count)
 		}

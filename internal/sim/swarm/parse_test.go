@@ -15,7 +15,7 @@ func TestSyntaxErrorsSayWhereAndWhat(t *testing.T) {
 		"{\n \"seed\": \"moon\"\n}":      `2:10: "moon" is not a random seed such as "0x9f3c5a10"`,
 		"{\n \"horizon\": 3\n}":          `2:14: horizon: want a time such as "12.4s", not a number`,
 		"{\n \"buggify\": \"x\"\n}":      "2:16: buggify: want a list, not a text",
-		"{\n \"faults\": [{\"op\": 1}]}": "2:21: faults.op: want a text, not a number",
+		"{\n \"faults\": [{\"op\": 1}]}": "2:21: faults.0.op: want a text, not a number",
 		"{\n \"moon\": 1\n}":             `2:2: a schedule has no "moon"`,
 		"[]":                             "1:2: want a schedule, not a list",
 		"{} {}":                          "1:3: there is more than one schedule",

@@ -155,8 +155,7 @@ func TestASlowReaderFillsItsQueueAndBlocksNobody(t *testing.T) {
 		if waited := time.Since(start); waited != 0 {
 			t.Errorf("all of this took %v, want no time", waited)
 		}
-		time.Sleep(5 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(5 * time.Second)
 		if got := a.Stats().Lost; got != 11 {
 			t.Errorf("Lost = %d after the write timeout, want 11", got)
 		}

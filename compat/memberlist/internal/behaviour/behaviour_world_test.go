@@ -137,8 +137,7 @@ func (w *world) equal(what string, got, want any) {
 
 // wait lets virtual time pass.
 func (w *world) wait(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 // write makes the calls of one writer, which runs beside others and so cannot use wait.

@@ -81,8 +81,8 @@ func start(w io.Writer, label string, total int64, wait time.Duration, look func
 			return " " + note
 		}))
 	}
-	show := make(chan struct{})
-	m.progress = mpb.New(mpb.WithOutput(w), mpb.WithWidth(lineWidth), mpb.WithAutoRefresh(), mpb.WithRenderDelay(show))
+	show := make(chan any)
+	m.progress = mpb.New(mpb.WithOutput(w), mpb.WithWidth(lineWidth), mpb.WithAutoRefresh(), mpb.ForceTTY(), mpb.WithRenderDelay(show))
 	m.bar = m.progress.AddBar(total,
 		mpb.PrependDecorators(decor.Name(label+" ")),
 		mpb.AppendDecorators(behind...),
@@ -94,7 +94,7 @@ func start(w io.Writer, label string, total int64, wait time.Duration, look func
 }
 
 // watch carries the count to the bar until the meter stops.
-func (m *Meter) watch(show chan<- struct{}, wait time.Duration) {
+func (m *Meter) watch(show chan<- any, wait time.Duration) {
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	tick := time.NewTicker(period)

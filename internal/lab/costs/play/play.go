@@ -163,8 +163,7 @@ func pollAfter(began time.Time) time.Duration { return time.Millisecond + time.S
 // sleep lets time pass, and collects garbage meanwhile. The automatic collector is off, since it would reorder goroutines.
 func (r *run) sleep(d time.Duration) {
 	for ; d > 0; d -= time.Second {
-		time.Sleep(min(d, time.Second))
-		synctest.Wait()
+		synctest.Sleep(min(d, time.Second))
 		if heapBytes() > 3*r.heapLive+16<<20 {
 			r.collect()
 		}
