@@ -104,6 +104,11 @@ func NewStreams(cfg StreamConfig) (*Streams, error) {
 		Certificates:           []tls.Certificate{certificate},
 		NextProtos:             []string{alpn},
 		SessionTicketsDisabled: true,
+		// Nodes agree on the first. Without a list, a client would also generate a P-384 key for
+		// each handshake, and keep a table of 250 kB for that.
+		CurvePreferences: []tls.CurveID{
+			tls.X25519MLKEM768, tls.SecP256r1MLKEM768, tls.SecP384r1MLKEM1024, tls.X25519, tls.CurveP256, tls.CurveP384,
+		},
 		// No authority is asked: checkNode makes sure that the certificate is that of a
 		// node. Which node it is, and whether it is allowed, is checked afterwards.
 		InsecureSkipVerify: true,
