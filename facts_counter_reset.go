@@ -31,9 +31,10 @@ const offsetLife = 72 * time.Hour
 func (c Counter) Reset(ctx context.Context) (Dot, error) {
 	var offsets []*facts.Entry
 	var first wire.Dot
+	var missing []member.NodeID
 	now := c.facts.Now()
 	dot, err := c.facts.parts(ctx, "reset counter", c.key, func(p *partWriter) {
-		first = p.machine.SharedDot()
+		first, missing = p.machine.SharedDot(), p.machine.Freshness().Missing
 		parts := slices.DeleteFunc(p.held(counterMark), isOffset)
 		for _, part := range parts {
 			if writer := part.Dot().Origin; writer != first.Origin && p.isPartOf(part.Key(), writer) {
@@ -44,7 +45,7 @@ func (c Counter) Reset(ctx context.Context) (Dot, error) {
 		offsets = p.held(counterMark)
 	})
 	if err == nil && len(offsets) > 0 {
-		c.dropOffsets(ctx, offsets, first)
+		c.dropOffsets(ctx, offsets, first, missing)
 	}
 	return dot, err
 }
@@ -72,8 +73,9 @@ func (p *partWriter) putOffset(key, value string, ttl time.Duration) {
 
 // dropOffsets waits for the additions that have crossed a reset, whose writes began at a dot. It then deletes the offsets
 // whose writers have responded without bringing the part back. If such an addition may still be on its way, as after a
-// partition, the offset expires instead. The reset is in effect by then, so failures are not reported.
-func (c Counter) dropOffsets(ctx context.Context, offsets []*facts.Entry, first wire.Dot) {
+// partition, the offset expires instead. A writer that was missing when the reset began keeps its offset, because its
+// response can overtake its older additions. The reset is in effect by then, so failures are not reported.
+func (c Counter) dropOffsets(ctx context.Context, offsets []*facts.Entry, first wire.Dot, missing []member.NodeID) {
 	f := c.facts.On(Terms{})
 	lacking, err := f.Confirm(ctx)
 	if err != nil {
@@ -81,7 +83,7 @@ func (c Counter) dropOffsets(ctx context.Context, offsets []*facts.Entry, first 
 	}
 	doubtful, checked := f.checkReach(ctx)
 	_, _ = f.On(Terms{NoSync: true}).parts(ctx, "reset counter", c.key, func(p *partWriter) {
-		unheard := slices.Clone(p.machine.Freshness().Missing)
+		unheard := slices.Concat(missing, p.machine.Freshness().Missing)
 		for i := range lacking {
 			unheard = append(unheard, lacking[i].ID)
 		}

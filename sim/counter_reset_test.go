@@ -177,6 +177,26 @@ func TestALaterResetLetsTheOffsetOfAnIdleWriterExpire(t *testing.T) {
 	requireExpiry(t, lab)
 }
 
+// The writer confirms the second reset before its own addition has arrived.
+func TestAResetWhileAPartitionHealsKeepsTheOffset(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(6) {
+		lab := sim.New(t, sim.Options{Nodes: 5, Seed: seed + 1})
+		must(t, done(hitsAt(lab, 4).Add(t.Context(), 1000)))
+		lab.Advance(15 * time.Second)
+		lab.Cut(sim.Span(0, 4), sim.Span(4, 5))
+		must(t, done(hitsAt(lab, 0).Reset(t.Context())))
+		lab.Advance(40 * time.Second)
+		must(t, done(hitsAt(lab, 4).Add(t.Context(), 7)))
+		lab.Heal()
+		must(t, done(hitsAt(lab, 0).Reset(t.Context())))
+		lab.Advance(time.Minute)
+		if hitsAt(lab, 2).Value() != 0 { // unless the addition arrived in time for the reset
+			requireLastingOffset(t, lab)
+		}
+	}
+}
+
 func TestARestoredShareCountsInFullAfterAReset(t *testing.T) {
 	t.Parallel()
 	lab := resetWhileApart(t, hearsay.Terms{}, 0)
