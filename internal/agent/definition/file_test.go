@@ -94,7 +94,11 @@ func TestBothFormsSayTheSame(t *testing.T) {
 func TestMistakesHaveAPlace(t *testing.T) {
 	for text, want := range map[string]string{
 		"service {\n  name = \"a\"\n  port = \"x\"\n}":                            "line 3, column 10: port is not a whole number",
-		"{\"service\": {\n \"name\": \"a\",\n}}":                                  "line 3, column 1",
+		"{\"service\": {\n \"name\": \"a\",\n}}":                                  "line 2, column 13: invalid character ','",
+		`{"service": {"port": 1x}}`:                                               "line 1, column 23: invalid character 'x'",
+		`{"service": {"port": 1 "name": "a"}}`:                                    `line 1, column 24: invalid character '"'`,
+		`{"service": {'port': 1}}`:                                                "line 1, column 14: invalid character",
+		`{"service": {"name": "a\qb"}}`:                                           "line 1, column 25: invalid escape",
 		"{\"service\": {\"name\": \"a\"}":                                         "unexpected end of the text",
 		"service {\n  port = 1\n}":                                                "line 1, column 9: a service needs a name",
 		"service {\n name = \"a\"\n check { tcp = \"a:1\" } }":                    `check "service:a" needs an Interval`,

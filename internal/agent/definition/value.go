@@ -201,7 +201,7 @@ func (r *jsonReader) explain(err error) error {
 	case plaintext.EndsEarly(err):
 		return r.position(len(r.text)).errorf("unexpected end of the text, within an object")
 	case errors.As(err, &syntax):
-		return r.next(int(syntax.Offset)-1).errorf("%s", syntax.Error())
+		return r.position(int(syntax.Offset)-1).errorf("%s", syntax.Error())
 	}
 	return err
 }
