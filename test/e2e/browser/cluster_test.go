@@ -100,6 +100,11 @@ func (a *agent) put(t *testing.T, path, body string) {
 
 func (a *agent) send(t *testing.T, method, path, body string) {
 	t.Helper()
+	a.expect(t, http.StatusOK, method, path, body)
+}
+
+func (a *agent) expect(t *testing.T, status int, method, path, body string) {
+	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+a.http+path, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
@@ -110,7 +115,7 @@ func (a *agent) send(t *testing.T, method, path, body string) {
 		t.Fatal(err)
 	}
 	defer answer.Body.Close()
-	if text, err := io.ReadAll(answer.Body); err != nil || answer.StatusCode != http.StatusOK {
+	if text, err := io.ReadAll(answer.Body); err != nil || answer.StatusCode != status {
 		t.Fatalf("%s %s: %s, %v: %s", method, path, answer.Status, err, text)
 	}
 }

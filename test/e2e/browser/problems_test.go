@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
@@ -21,7 +22,7 @@ func TestDashboardShowsProblems(t *testing.T) {
 	if err := os.Rename(data, data+".away"); err != nil {
 		t.Fatal(err)
 	}
-	a.put(t, "/v1/hearsay/meta/k", `{"value": "v"}`)
+	a.expect(t, http.StatusInternalServerError, http.MethodPut, "/v1/hearsay/meta/k", `{"value": "v"}`)
 	p.shows("disk-failing, critical, since ")
 	p.shows(hostile)
 	p.shows("Free some space")
