@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync/atomic"
+	"time"
 
 	pubsub "github.com/libp2p/go-libp2p-pubsub"
 	"github.com/libp2p/go-libp2p/core/network"
@@ -62,15 +63,16 @@ func (t *gossipTracer) RecvRPC(rpc *pubsub.RPC) { t.copies.Add(uint64(len(rpc.Ge
 
 // The rest of [pubsub.RawTracer] is of no interest here.
 
-func (t *gossipTracer) OnNewOutboundStream(peer.ID, protocol.ID) {}
-func (t *gossipTracer) OnClosedOutboundStream(peer.ID)           {}
-func (t *gossipTracer) Join(string)                              {}
-func (t *gossipTracer) Leave(string)                             {}
-func (t *gossipTracer) ValidateMessage(*pubsub.Message)          {}
-func (t *gossipTracer) DeliverMessage(*pubsub.Message)           {}
-func (t *gossipTracer) RejectMessage(*pubsub.Message, string)    {}
-func (t *gossipTracer) DuplicateMessage(*pubsub.Message)         {}
-func (t *gossipTracer) ThrottlePeer(peer.ID)                     {}
-func (t *gossipTracer) SendRPC(*pubsub.RPC, peer.ID)             {}
-func (t *gossipTracer) DropRPC(*pubsub.RPC, peer.ID)             {}
-func (t *gossipTracer) UndeliverableMessage(*pubsub.Message)     {}
+func (t *gossipTracer) OnNewOutboundStream(peer.ID, protocol.ID)             {}
+func (t *gossipTracer) OnClosedOutboundStream(peer.ID)                       {}
+func (t *gossipTracer) Join(string)                                          {}
+func (t *gossipTracer) Leave(string)                                         {}
+func (t *gossipTracer) ValidateMessage(*pubsub.Message)                      {}
+func (t *gossipTracer) DeliverMessage(*pubsub.Message)                       {}
+func (t *gossipTracer) RejectMessage(*pubsub.Message, string)                {}
+func (t *gossipTracer) DuplicateMessage(*pubsub.Message)                     {}
+func (t *gossipTracer) ThrottlePeer(peer.ID)                                 {}
+func (t *gossipTracer) SendRPC(*pubsub.RPC, peer.ID)                         {}
+func (t *gossipTracer) SendRPCCompleted(*pubsub.RPC, peer.ID, time.Duration) {}
+func (t *gossipTracer) DropRPC(*pubsub.RPC, peer.ID)                         {}
+func (t *gossipTracer) UndeliverableMessage(*pubsub.Message)                 {}
