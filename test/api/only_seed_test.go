@@ -41,3 +41,18 @@ func TestARebuiltOnlySeedIsReadyOnlyWithItsClustersKeys(t *testing.T) {
 		})
 	}
 }
+
+func TestJoinBringsTheKeysToAnOnlySeedThatWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newVirtual(t)
+		putKey(t, v.start(2, func(c *Config) { c.Seeds = nil }), "mode")
+		seed := v.start(1, func(c *Config) { c.Seeds, c.Timing = []string{addrOf(1).String()}, LAN().Timing })
+		synctest.Sleep(time.Second)
+		if _, err := seed.Join(t.Context(), addrOf(2).String()); err != nil {
+			t.Fatal(err)
+		}
+		if _, found := seed.Facts("").Get("mode"); !found {
+			t.Error("the seed lacks the key after Join")
+		}
+	})
+}
