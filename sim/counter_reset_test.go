@@ -180,6 +180,7 @@ func TestALaterResetLetsTheOffsetOfAnIdleWriterExpire(t *testing.T) {
 // The writer confirms the second reset before its own addition has arrived.
 func TestAResetWhileAPartitionHealsKeepsTheOffset(t *testing.T) {
 	t.Parallel()
+	overtaken := 0
 	for seed := range uint64(6) {
 		lab := sim.New(t, sim.Options{Nodes: 5, Seed: seed + 1})
 		must(t, done(hitsAt(lab, 4).Add(t.Context(), 1000)))
@@ -192,8 +193,12 @@ func TestAResetWhileAPartitionHealsKeepsTheOffset(t *testing.T) {
 		must(t, done(hitsAt(lab, 0).Reset(t.Context())))
 		lab.Advance(time.Minute)
 		if hitsAt(lab, 2).Value() != 0 { // unless the addition arrived in time for the reset
+			overtaken++
 			requireLastingOffset(t, lab)
 		}
+	}
+	if overtaken == 0 {
+		t.Error("the addition arrived before the reset in every run, so nothing was tested")
 	}
 }
 
