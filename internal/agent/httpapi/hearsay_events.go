@@ -84,16 +84,32 @@ func (h *hearsayEvents) now() time.Time { return h.began.Add(time.Since(h.began)
 // section 9.2). A resync comes first. It comes again wherever events were lost since the reader was too
 // slow, and when the agent has loaded: no event tells of the members that it has not found.
 func (h *hearsayEvents) stream(w http.ResponseWriter, r *http.Request, wanted choice) error {
-	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
-		var pumps sync.WaitGroup
-		defer pumps.Wait()
-		offer := func(e api.Event) bool {
-			isShown := wanted.wants(e.Kind) && seesEvent(callerOf(r), &e)
-			return !isShown || send(e)
-		}
+	return h.waiters.subscription(w, r, func(ctx context.Context) func(sender) {
 		happenings := h.node.Events(ctx)
+		var before []hearsay.Message
+		after := slices.Values(before)
 		if wanted.wants(api.KindMessage) {
-			before, after := h.messages(ctx, &wanted)
+			before, after = h.messages(ctx, &wanted)
+		}
+		return func(send sender) {
+			var pumps sync.WaitGroup
+			defer pumps.Wait()
+			offer := func(e api.Event) bool {
+				isShown := wanted.wants(e.Kind) && seesEvent(callerOf(r), &e)
+				return !isShown || send(e)
+			}
+			resync := func() bool { return offer(api.Event{Kind: api.KindResync, Time: h.now()}) }
+			loading := h.unloaded() != nil
+			if !resync() {
+				return
+			}
+			if loading {
+				pumps.Go(func() {
+					if h.cfg.Catalog.WaitSynced(ctx) {
+						resync()
+					}
+				})
+			}
 			pumps.Go(func() {
 				for _, m := range before {
 					if !offer(h.eventOfMessage(&m)) {
@@ -106,22 +122,10 @@ func (h *hearsayEvents) stream(w http.ResponseWriter, r *http.Request, wanted ch
 					}
 				}
 			})
-		}
-		resync := func() bool { return offer(api.Event{Kind: api.KindResync, Time: h.now()}) }
-		loading := h.unloaded() != nil
-		if !resync() {
-			return
-		}
-		if loading {
-			pumps.Go(func() {
-				if h.cfg.Catalog.WaitSynced(ctx) {
-					resync()
+			for e := range happenings {
+				if !offer(eventOf(&e)) {
+					return
 				}
-			})
-		}
-		for e := range happenings {
-			if !offer(eventOf(&e)) {
-				return
 			}
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strconv"
 	"strings"
 	"testing"
@@ -295,6 +296,46 @@ func TestUserEventsRefuseAsText(t *testing.T) {
 	for _, query := range []string{"index=x", "index=-1", "index=2&wait=soon", "wait=x"} {
 		if got := consul(t, "GET", addr, "/v1/event/list?"+query, ""); got.status != http.StatusBadRequest {
 			t.Errorf("%s: %+v", query, got)
+		}
+	}
+}
+
+// onOpen is a response that calls a function when its headers are sent, as a client without any latency would.
+type onOpen struct {
+	*httptest.ResponseRecorder
+	f func()
+}
+
+func (o onOpen) Flush() { o.f() }
+
+func TestAStreamHasSubscribedWhenItsHeadersAreSent(t *testing.T) {
+	node, _, _ := agentOf(t, "a")
+	server, _ := start(t, newFake(), func(c *Config) { c.Node = node })
+	for i := range 200 {
+		ctx, cancel := context.WithCancel(t.Context())
+		send := func(payload string) {
+			if _, err := node.Broadcast(ctx, hearsay.Message{Topic: "deploy", Payload: []byte(payload)}); err != nil {
+				t.Error(err)
+			}
+		}
+		w, flushes := httptest.NewRecorder(), 0
+		flushed := func() {
+			flushes++
+			switch {
+			case flushes == 1:
+				send("first")
+			case flushes == 2:
+				send("second")
+			case strings.Contains(w.Body.String(), `"second"`):
+				cancel()
+			}
+		}
+		r := httptest.NewRequestWithContext(ctx, http.MethodGet, "http://localhost/v1/hearsay/events?topic=deploy", nil)
+		r.RemoteAddr = "127.0.0.1:1"
+		server.ServeHTTP(onOpen{w, flushed}, r)
+		cancel()
+		if !strings.Contains(w.Body.String(), `"first"`) {
+			t.Fatalf("stream %d lacks the message that was sent when it opened: %s", i, w.Body)
 		}
 	}
 }

@@ -80,17 +80,20 @@ func tagsOf(all map[string]string) []hearsay.Tag {
 // ?topic= or on all, as server-sent events.
 func (h *hearsayQueries) questions(w http.ResponseWriter, r *http.Request) error {
 	topics := r.URL.Query()["topic"]
-	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
-		for q := range h.node.Questions(ctx, topics...) {
-			question := questionOf(&q)
-			if c := callerOf(r); c != nil && q.Lagged == 0 {
-				if !c.sees(acl.Query, q.Topic) {
-					continue
+	return h.waiters.subscription(w, r, func(ctx context.Context) func(sender) {
+		questions := h.node.Questions(ctx, topics...)
+		return func(send sender) {
+			for q := range questions {
+				question := questionOf(&q)
+				if c := callerOf(r); c != nil && q.Lagged == 0 {
+					if !c.sees(acl.Query, q.Topic) {
+						continue
+					}
+					h.topics.remember(question.ID, q.Topic, q.Deadline)
 				}
-				h.topics.remember(question.ID, q.Topic, q.Deadline)
-			}
-			if !send(question) {
-				return
+				if !send(question) {
+					return
+				}
 			}
 		}
 	})

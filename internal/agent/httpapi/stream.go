@@ -64,6 +64,14 @@ type sender func(event any) bool
 // disconnects, the context of produce is canceled. An event is written as JSON, and named if it has
 // a kind.
 func (ws *waiters) stream(w http.ResponseWriter, r *http.Request, produce func(context.Context, sender)) error {
+	return ws.subscription(w, r, func(ctx context.Context) func(sender) {
+		return func(send sender) { produce(ctx, send) }
+	})
+}
+
+// subscription is [waiters.stream] for events that reach only those who are subscribed. A client that has the headers
+// expects all later events, so subscribe returns before they are sent. Its result then produces the events.
+func (ws *waiters) subscription(w http.ResponseWriter, r *http.Request, subscribe func(context.Context) func(sender)) error {
 	if err := ws.mayWait(r); err != nil {
 		return err
 	}
@@ -74,6 +82,7 @@ func (ws *waiters) stream(w http.ResponseWriter, r *http.Request, produce func(c
 		return nil
 	}
 	ctx, cancel := context.WithCancel(r.Context())
+	produce := subscribe(ctx)
 	ended := make(chan struct{})
 	defer func() {
 		cancel()
@@ -83,7 +92,7 @@ func (ws *waiters) stream(w http.ResponseWriter, r *http.Request, produce func(c
 	go func() {
 		defer close(ended)
 		defer close(events)
-		produce(ctx, func(e any) bool {
+		produce(func(e any) bool {
 			select {
 			case events <- e:
 				return true
