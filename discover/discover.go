@@ -151,8 +151,11 @@ func (i *Instance) Addr() string { return net.JoinHostPort(i.Address, strconv.It
 //
 // While the service is unchanged, all callers share one slice. Clone it before you sort, shuffle or filter it.
 func (s *Services) Find(name string, tags ...string) []Instance {
-	s.awaitLoaded()
-	return s.results.find(s.catalog.Service(name), name, tags)
+	return s.find(context.Background(), name, tags)
+}
+
+func (s *Services) find(ctx context.Context, name string, tags []string) []Instance {
+	return whenLoaded(ctx, s, func() []Instance { return s.results.find(s.catalog.Service(name), name, tags) })
 }
 
 func (i *Instance) has(tags []string) bool {
@@ -161,8 +164,7 @@ func (i *Instance) has(tags []string) bool {
 
 // All returns all instances of a service, also those that are Failing.
 func (s *Services) All(name string) []Instance {
-	s.awaitLoaded()
-	return instancesOf(s.catalog.Service(name), name)
+	return whenLoaded(context.Background(), s, func() []Instance { return instancesOf(s.catalog.Service(name), name) })
 }
 
 func instancesOf(answer *catalog.Answer, name string) []Instance {
@@ -184,11 +186,12 @@ func instancesOf(answer *catalog.Answer, name string) []Instance {
 
 // Names returns the names of all services that have instances.
 func (s *Services) Names() []string {
-	s.awaitLoaded()
-	tags, _ := s.catalog.Names()
-	names := slices.AppendSeq(make([]string, 0, len(tags)), maps.Keys(tags))
-	slices.Sort(names)
-	return names
+	return whenLoaded(context.Background(), s, func() []string {
+		tags, _ := s.catalog.Names()
+		names := slices.AppendSeq(make([]string, 0, len(tags)), maps.Keys(tags))
+		slices.Sort(names)
+		return names
+	})
 }
 
 // Watch returns the result of [Services.Find] now and whenever it changes, until ctx ends or the
@@ -207,7 +210,10 @@ func (s *Services) Watch(ctx context.Context, name string, tags ...string) iter.
 				return // ctx or the node has ended
 			}
 			seen = now
-			found := s.Find(name, tags...)
+			found := s.find(ctx, name, tags)
+			if ctx.Err() != nil {
+				return
+			}
 			if told && slices.EqualFunc(found, last, same) {
 				continue
 			}

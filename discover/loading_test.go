@@ -26,32 +26,80 @@ func TestTheFirstFindWaitsForTheCatalogue(t *testing.T) {
 	})
 }
 
-func TestFindStopsWaitingForANodeThatCannotLoad(t *testing.T) {
-	for _, closed := range []bool{false, true} {
+// startAt starts the services of a node, whose seed may not be running.
+func startAt(t *testing.T, network *mem.Network, host string, seeds ...string) (*hearsay.Node, *Services) {
+	t.Helper()
+	transport, err := network.Listen(netip.MustParseAddrPort(host + ":7946"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	node, err := hearsay.Start(t.Context(), hearsay.Config{
+		Name: host, Ring: seal.DevRing("test"), Seeds: seeds, Logger: slog.New(slog.DiscardHandler), Transport: transport,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = node.Close() })
+	s, err := New(node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.Close)
+	return node, s
+}
+
+func TestANodeThatCannotLoadReportsNoServiceAsMissing(t *testing.T) {
+	for name, count := range map[string]func(*Services) int{
+		"Find":  func(s *Services) int { return len(s.Find("web")) },
+		"All":   func(s *Services) int { return len(s.All("web")) },
+		"Names": func(s *Services) int { return len(s.Names()) },
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			transport, err := mem.NewNetwork(mem.Options{}).Listen(netip.MustParseAddrPort("10.0.0.1:7946"))
-			if err != nil {
+			network := mem.NewNetwork(mem.Options{})
+			_, s := startAt(t, network, "10.0.0.1", "10.0.0.2")
+			found := make(chan int, 1)
+			go func() { found <- count(s) }()
+			time.Sleep(3 * door.SyncPatience)
+			if len(found) > 0 || !errors.Is(s.Stalled(), hearsay.ErrAlone) {
+				t.Fatalf("%s has returned %d times without its seed: %v", name, len(found), s.Stalled())
+			}
+			_, seed := startAt(t, network, "10.0.0.2")
+			if err := seed.Register(Service{Name: "web"}); err != nil {
 				t.Fatal(err)
 			}
-			node, err := hearsay.Start(t.Context(), hearsay.Config{
-				Name: "a", Ring: seal.DevRing("test"), Seeds: []string{"10.0.0.2"}, Logger: slog.New(slog.DiscardHandler), Transport: transport,
-			})
-			if err != nil {
-				t.Fatal(err)
+			if n := <-found; n != 1 {
+				t.Errorf("%s has %d results", name, n)
 			}
-			defer node.Close()
-			s, err := New(node)
-			if err != nil {
-				t.Fatal(err)
+		})
+	}
+}
+
+func TestANodeThatCannotLoadFindsItsOwnInstances(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, s := startAt(t, mem.NewNetwork(mem.Options{}), "10.0.0.1", "10.0.0.2")
+		if err := s.Register(Service{Name: "web"}); err != nil {
+			t.Fatal(err)
+		}
+		begun := time.Now()
+		found := s.Find("web")
+		if took := time.Since(begun).Truncate(time.Second); len(found) != 1 || took != door.SyncPatience {
+			t.Errorf("found %v after %v", found, took)
+		}
+	})
+}
+
+func TestClosingEndsTheWaitOfFind(t *testing.T) {
+	for _, closesNode := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			node, s := startAt(t, mem.NewNetwork(mem.Options{}), "10.0.0.1", "10.0.0.2")
+			stop := s.Close
+			if closesNode {
+				stop = func() { _ = node.Close() }
 			}
-			defer s.Close()
-			begun, want, reason := time.Now(), door.SyncPatience, hearsay.ErrAlone
-			if closed {
-				want, reason = time.Second, hearsay.ErrClosed
-				time.AfterFunc(want, func() { _ = node.Close() })
-			}
+			begun := time.Now()
+			time.AfterFunc(time.Minute, stop)
 			s.Find("web")
-			if took := time.Since(begun).Truncate(time.Second); took != want || !errors.Is(s.Loading(), reason) {
+			if took := time.Since(begun).Truncate(time.Second); took != time.Minute || s.Loading() == nil {
 				t.Errorf("returned after %v: %v", took, s.Loading())
 			}
 		})
