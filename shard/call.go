@@ -96,10 +96,10 @@ func (h *host) call(ctx context.Context, q request) (_ response, uncertain bool,
 	}
 }
 
-// blame adds the name of the owner for which a call has waited to its error.
+// blame adds what a call has waited for to its error.
 func (h *host) blame(owner *peer, err error) error {
 	if owner == nil {
-		return err
+		return h.explain(err)
 	}
 	m, _ := h.node.LookupID(owner.id)
 	return fmt.Errorf("owner %q: %w", m.Name, err)

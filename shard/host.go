@@ -52,6 +52,7 @@ type host struct {
 	snapshots map[uint64]*snapshot
 	awake     time.Time // when the process was last seen to run
 	obstacle  obstacle
+	awaited   error // why the member does not join the map although its node is ready
 	lost      uint64
 	merges    uint64
 }

@@ -26,6 +26,9 @@ type Map[V any] struct {
 // ctx does not limit the life of the map. The member takes its share of the keys when the node is ready; see
 // [Map.WaitSettled]. Its zone is the one that the node has now.
 //
+// A node that has started alone may be the restarted seed of a running cluster. Unless its address is a loopback address, the map
+// therefore waits for a second node, until 15 s after the node's start on a LAN, and 30 s on a WAN.
+//
 // The map uses the metadata key "shard/NAME", and topics that begin with it. A node can have each name open only once,
 // and needs a MaxMessageSize of at least 512 KiB.
 // Errors: [ErrOptions], [ErrClosed], and that of the context.

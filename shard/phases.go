@@ -27,10 +27,9 @@ const (
 
 // join takes the member through the phases up to serving, unless Close overtakes it.
 func (h *host) join() {
-	if h.node.WaitReady(h.ctx) != nil {
+	if h.awaitCluster() != nil {
 		return
 	}
-	h.readMetadata()
 	h.enter(greeting)
 	established := false
 	h.await(h.ctx, func() bool {
@@ -121,7 +120,7 @@ func (h *host) waitSettled(ctx context.Context) error {
 	case <-h.settled:
 		return nil
 	default:
-		return fmt.Errorf("map %q has not settled, %d of %d shards are moving: %w", h.name, h.stats().Moving, len(h.shards), ctx.Err())
+		return fmt.Errorf("map %q has not settled, %d of %d shards are moving: %w", h.name, h.stats().Moving, len(h.shards), h.explain(ctx.Err()))
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 type phase uint8
 
 const (
-	waiting  phase = iota // for the node to be ready; unknown to the others
+	waiting  phase = iota // for the node to know its cluster; unknown to the others
 	greeting              // makes itself known, and has no data
 	copying               // follows the shards that it will have
 	serving               // owns and follows shards
