@@ -125,7 +125,7 @@ func (r response) err() error {
 	case statusConflict:
 		return errConflict
 	case statusIncomplete:
-		return fmt.Errorf("%w: no reachable member has a complete copy", ErrUnavailable)
+		return fmt.Errorf("%w: no reachable member has a complete copy (%s)", ErrUnavailable, retireAdvice)
 	case statusFull:
 		return ErrFull
 	case statusTooLarge:

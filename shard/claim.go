@@ -92,6 +92,7 @@ func (h *host) finishRound(r round) bool {
 		})
 	}
 	asking.Wait()
+	h.noteOtherSide()
 
 	h.mu.Lock()
 	lost := h.lost
@@ -182,7 +183,7 @@ func (h *host) takeOver(r round, i int) bool {
 	if !complete && h.layout != r.layout { // a member that was not asked may have the shard
 		return false
 	}
-	if !complete && h.layout.missing == 0 {
+	if !complete && h.layout.missing == 0 && len(h.otherSide) == 0 {
 		complete = true
 		if h.bereaved {
 			h.lost++

@@ -123,7 +123,8 @@ func (h *history) checkNothingDropped(t *testing.T) {
 	for key, events := range h.byKey() {
 		words := strings.Fields(h.final[key])
 		mayBeDeleted := slices.ContainsFunc(events, func(e event) bool { return e.kind == remove && e.mayHaveWritten() })
-		// On the far side of a partition, a shard that is reported as lost starts empty, and a deletion there deletes nothing.
+		// A shard that the larger side has given up starts empty there, and a deletion there deletes nothing. No other side
+		// may give one up; see [story.watchLosses].
 		isIdle := strings.HasPrefix(key, "idle") && h.lostShards == 0
 		for _, e := range events {
 			writes := e.kind == put || e.kind == update

@@ -43,8 +43,9 @@ type host struct {
 	changed   chan struct{} // closed and replaced by notify
 	self      card
 	cards     map[member.NodeID]heardCard
-	peers     map[uint64]*peer         // the other members that are reachable, by run
-	doubted   map[member.NodeID]uint64 // the runs that are not
+	peers     map[uint64]*peer            // the other members that are reachable, by run
+	doubted   map[member.NodeID]uint64    // the runs that are not
+	otherSide map[member.NodeID]time.Time // see [host.noteOtherSide]
 	layout    *layout
 	bereaved  bool  // some member has gone that may have had keys
 	bytes     int64 // of all shards
@@ -78,7 +79,7 @@ func startHost(node *hearsay.Node, name string, opts settings, merge func([]vers
 		opts: opts, node: node, name: name, run: randomID(), log: node.Logger().With("map", name), merge: merge,
 		settled: make(chan struct{}), closed: make(chan struct{}), changed: make(chan struct{}), publishing: make(chan struct{}, 1),
 		cards: map[member.NodeID]heardCard{}, peers: map[uint64]*peer{}, doubted: map[member.NodeID]uint64{},
-		snapshots: map[uint64]*snapshot{},
+		otherSide: map[member.NodeID]time.Time{}, snapshots: map[uint64]*snapshot{},
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	h.ctx, h.stop = ctx, sync.OnceFunc(func() {

@@ -5,8 +5,11 @@ import (
 	"crypto/sha256"
 	"flag"
 	"fmt"
+	"io"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,6 +18,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/shard"
@@ -33,7 +37,7 @@ var (
 func TestStories(t *testing.T) {
 	linearizable := 0
 	for n := range uint64(*stories) {
-		seed := *firstSeed + n
+		seed := testseed.Shift(*firstSeed + n)
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			var s *story
 			synctest.Test(t, func(t *testing.T) {
@@ -66,6 +70,8 @@ type story struct {
 	ended     sync.Map               // the lives that have crashed or begun to stop
 	crashed   sync.Map
 	suspected atomic.Bool // a running member was suspected
+
+	smallerSide atomic.Pointer[[]int] // of the present partition
 }
 
 // life is one run of a node.
@@ -84,6 +90,7 @@ func newStory(t *testing.T, seed uint64) *story {
 		Nodes: 3 + random.IntN(3), Seed: seed, Latency: s.latency,
 		Config: func(i int, cfg *hearsay.Config) {
 			cfg.Zone = fmt.Sprint("z", i%zones)
+			cfg.Logger = s.watchLosses(t, i)
 			if keepsID {
 				cfg.Identity = seal.IdentityFromSeed(sha256.Sum256(fmt.Append(nil, seed, "/", i)))
 			}
@@ -107,6 +114,24 @@ func (s *story) watch(node *hearsay.Node) {
 			s.suspected.Store(true)
 		}
 	}
+}
+
+// watchLosses returns a logger that fails the test if a member gives shards up while it is cut off with at most half of the nodes.
+func (s *story) watchLosses(t *testing.T, i int) *slog.Logger {
+	return slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{Level: slog.LevelError, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+		isLoss := a.Key == slog.MessageKey && strings.HasPrefix(a.Value.String(), "keys are lost")
+		if side := s.smallerSide.Load(); isLoss && side != nil && slices.Contains(*side, i) {
+			t.Errorf("n%d has given shards up on the smaller side", i)
+		}
+		return a
+	}}))
+}
+
+// cutOff begins a partition. side has at most half of the running nodes.
+func (s *story) cutOff(side []int) {
+	s.burst()
+	s.Partition(side)
+	s.smallerSide.Store(&side)
 }
 
 func (s *story) play() {
@@ -160,6 +185,7 @@ func (s *story) burst() {
 // calm ends all faults, and waits until the map has settled with at least three members.
 func (s *story) calm() {
 	s.Heal()
+	s.smallerSide.Store(nil)
 	s.SetLoss(0)
 	s.stopping.Wait()
 	for len(s.Running()) < 3 {
@@ -171,7 +197,7 @@ func (s *story) calm() {
 func (s *story) fault() {
 	kinds := 7
 	if s.wild {
-		kinds = 13
+		kinds = 14
 	}
 	switch kind := s.random.IntN(kinds); kind {
 	case 0, 1:
@@ -231,13 +257,20 @@ func (s *story) fault() {
 		s.SetLatency(3*time.Second, frozen)
 		time.Sleep(time.Duration(s.random.IntN(8000)) * time.Millisecond)
 		s.SetLatency(s.latency)
+	case 9:
+		s.calm()
+		alone := s.pick()
+		s.t.Logf("long partition of n%d", alone)
+		s.cutOff([]int{alone})
+		time.Sleep(beyondHold)
+		s.burst()
+		s.calm()
 	default:
 		s.stopping.Wait()
 		running := s.shuffled()
 		side := running[:1+s.random.IntN(max(1, len(running)/2))]
 		s.t.Logf("partition %v", side)
-		s.burst()
-		s.Partition(side)
+		s.cutOff(side)
 		time.Sleep(time.Duration(s.random.IntN(20_000)) * time.Millisecond)
 	}
 	s.pause(40)

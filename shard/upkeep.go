@@ -35,6 +35,7 @@ func (h *host) maintain() {
 		for _, s := range h.shards {
 			h.sweep(s, mayBeSplit)
 		}
+		h.noteOtherSide()
 		h.mu.Lock()
 		h.refresh() // no event marks the end of unlistedPatience
 		maps.DeleteFunc(h.snapshots, func(_ uint64, s *snapshot) bool { return time.Since(s.used) > requestTimeout })
