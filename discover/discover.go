@@ -147,7 +147,7 @@ func (i *Instance) Addr() string { return net.JoinHostPort(i.Address, strconv.It
 // Find returns the instances of a service to talk to, ordered by node and ID: those that have all
 // of the tags and are not Failing. It leaves out instances on nodes that are dead or in
 // maintenance. It does not use the network, but after the start of the node it waits while that
-// is loading; see [Services.Loading].
+// is loading, for as long as its seeds are down; see [Services.Loading]. To limit that wait, call [hearsay.Node.WaitReady] first.
 //
 // While the service is unchanged, all callers share one slice. Clone it before you sort, shuffle or filter it.
 func (s *Services) Find(name string, tags ...string) []Instance {

@@ -1,6 +1,7 @@
 package discover
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net/netip"
@@ -88,20 +89,48 @@ func TestANodeThatCannotLoadFindsItsOwnInstances(t *testing.T) {
 	})
 }
 
-func TestClosingEndsTheWaitOfFind(t *testing.T) {
-	for _, closesNode := range []bool{false, true} {
+func TestStoppingEndsTheWaitOfFind(t *testing.T) {
+	for _, how := range []string{"Services.Close", "Node.Close", "Node.Leave"} {
 		synctest.Test(t, func(t *testing.T) {
 			node, s := startAt(t, mem.NewNetwork(mem.Options{}), "10.0.0.1", "10.0.0.2")
-			stop := s.Close
-			if closesNode {
-				stop = func() { _ = node.Close() }
-			}
 			begun := time.Now()
-			time.AfterFunc(time.Minute, stop)
+			time.AfterFunc(time.Minute, map[string]func(){
+				"Services.Close": s.Close,
+				"Node.Close":     func() { _ = node.Close() },
+				"Node.Leave":     func() { _, _ = node.Leave(t.Context()) },
+			}[how])
 			s.Find("web")
-			if took := time.Since(begun).Truncate(time.Second); took != time.Minute || s.Loading() == nil {
-				t.Errorf("returned after %v: %v", took, s.Loading())
+			if took := time.Since(begun).Truncate(time.Second); took != time.Minute || s.Stalled() == nil {
+				t.Errorf("%s: returned after %v: %v", how, took, s.Stalled())
 			}
 		})
 	}
+}
+
+// reloading is the catalog of a node that becomes unready when a watch has begun.
+type reloading struct {
+	backend
+	hasBegun bool
+}
+
+func (*reloading) Loading() error { return hearsay.ErrAlone }
+
+func (r *reloading) WaitSynced(ctx context.Context) bool {
+	if r.hasBegun {
+		<-ctx.Done()
+	}
+	r.hasBegun = true
+	return ctx.Err() == nil
+}
+
+func TestAWatchEndsWithItsContextWhileTheNodeLoadsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, loaded := startAt(t, mem.NewNetwork(mem.Options{}), "10.0.0.1")
+		s := &Services{catalog: &reloading{backend: loaded.catalog}}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		for found := range s.Watch(ctx, "web") {
+			t.Errorf("the watch has yielded %v", found)
+		}
+	})
 }
