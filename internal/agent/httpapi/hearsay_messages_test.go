@@ -312,7 +312,7 @@ func TestAStreamHasSubscribedWhenItsHeadersAreSent(t *testing.T) {
 	node, _, _ := agentOf(t, "a")
 	server, _ := start(t, newFake(), func(c *Config) { c.Node = node })
 	for i := range 200 {
-		ctx, cancel := context.WithCancel(t.Context())
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		send := func(payload string) {
 			if _, err := node.Broadcast(ctx, hearsay.Message{Topic: "deploy", Payload: []byte(payload)}); err != nil {
 				t.Error(err)
