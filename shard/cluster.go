@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,8 +16,8 @@ import (
 const retireAdvice = `if hosts are gone for good, retire them with "hearsay force-leave" or Node.Retire`
 
 var (
-	errUnfound = errors.New("waiting for a second node, since a running cluster may have this node as its seed")
-	errUnmet   = errors.New("waiting for the peers of the node's last run, which may have the map (" + retireAdvice + ")")
+	errUnfound = errors.New("waiting for a few seconds, since a running cluster may have the map and has yet to find this node")
+	errUnmet   = errors.New("waiting for the peers of the node's last run, which may have the map (if they are gone for good, call Node.Retire or Node.Bootstrap)")
 )
 
 // healPatience is how long the members behind a partition still count after this side has ceased to be the smaller one.
@@ -28,51 +27,41 @@ const healPatience = time.Minute
 // awaitCluster waits until the node knows the members that may have the map, and reads their cards.
 func (h *host) awaitCluster() error {
 	defer h.setAwaited(nil)
-	if err := h.node.WaitReady(h.ctx); err != nil {
-		return err
+	for h.ctx.Err() == nil {
+		if err := h.node.WaitReady(h.ctx); err != nil {
+			return err
+		}
+		h.readMetadata()
+		reason := h.doubt()
+		if reason == nil {
+			return nil
+		}
+		h.setAwaited(reason)
+		sleep(h.ctx, pauseMax)
 	}
-	h.awaitSecondNode()
-	h.awaitFormerPeers()
-	if err := h.node.WaitReady(h.ctx); err != nil { // it may have met a member at the last moment
-		return err
+	return h.ctx.Err()
+}
+
+// doubt returns why the map may exist at members that the node does not list, or nil.
+//
+// Nodes that start without data cannot tell a first start from the restart of a running cluster's seeds. They are ready as soon
+// as they have met each other, and only time tells the two apart. Nodes on a loopback address do not wait, so that first steps stay quick.
+func (h *host) doubt() error {
+	h.mu.Lock()
+	established := h.layout.hasPhase(copying, leaving)
+	h.mu.Unlock()
+	switch {
+	case established, door.Inside.Bootstrapped(h.node):
+		return nil
+	case len(h.node.Freshness().Unmet) > 0:
+		return errUnmet
+	case door.Inside.MayBeUnfound(h.node) && !h.node.Self().Addr.Addr().IsLoopback():
+		return errUnfound
 	}
-	h.readMetadata()
 	return nil
 }
 
-// awaitSecondNode waits until a node that has started alone has synced with a member, or a running cluster would have found it. A
-// node without seeds is ready at once, and cannot tell its first start from a restart without its data.
-func (h *host) awaitSecondNode() {
-	deadline := door.Inside.Started(h.node).Add(door.Inside.FoundWithin(h.node))
-	if h.node.Self().Addr.Addr().IsLoopback() || !time.Now().Before(deadline) {
-		return
-	}
-	if len(h.node.Members()) == 1 {
-		h.setAwaited(errUnfound)
-	}
-	ctx, cancel := context.WithDeadline(h.ctx, deadline)
-	defer cancel()
-	for range h.node.Loading(ctx) { // it ends when the node has synced with its members
-	}
-}
-
-// awaitFormerPeers waits while the node has restarted without finding most of its cluster, and no member has the map open.
-func (h *host) awaitFormerPeers() {
-	for h.ctx.Err() == nil && len(h.node.Freshness().Unmet) > 0 {
-		h.readMetadata()
-		h.mu.Lock()
-		established := h.layout.hasPhase(copying, leaving)
-		h.mu.Unlock()
-		if established {
-			return
-		}
-		h.setAwaited(errUnmet)
-		sleep(h.ctx, pauseMax)
-	}
-}
-
-// noteOtherSide updates otherSide. That has the members that may have copies behind a partition of which this is the smaller side,
-// each with the last time at which the node said so. While there are any, no shard starts empty.
+// noteOtherSide updates otherSide. When that becomes empty, the incomplete shards are claimed again.
 func (h *host) noteOtherSide() {
 	missing := door.Inside.OtherSide(h.node)
 	h.mu.Lock()
@@ -103,7 +92,8 @@ func (h *host) mayHideCopies(id member.NodeID) bool {
 	if c, known := h.cards[id]; known {
 		return c.Phase != gone && h.peers[c.Run] == nil
 	}
-	// The node has the metadata of a silent member only if that member went missing after the node's start.
+	// A member without a card has not opened the map, unless the node lacks its metadata. That is so if it has only just
+	// returned, or if it went missing before the node's start.
 	return m.Standing == member.Present || m.Since.Before(door.Inside.Started(h.node))
 }
 
@@ -118,12 +108,21 @@ func (h *host) setAwaited(reason error) {
 	}
 }
 
-// explain adds to the error of a wait why the member has not joined the map, if there is such a reason.
-func (h *host) explain(err error) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.awaited == nil {
+// waitsFor returns why the member has not joined the map, or nil if it has or no reason is known.
+func (h *host) waitsFor() error {
+	if err := h.node.Ready(); err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: %w", h.awaited, err)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.awaited
+}
+
+// explain adds the result of [host.waitsFor] to the error of a wait.
+func (h *host) explain(err error) error {
+	reason := h.waitsFor()
+	if reason == nil {
+		return err
+	}
+	return fmt.Errorf("%w: %w", reason, err)
 }

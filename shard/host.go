@@ -39,13 +39,15 @@ type host struct {
 
 	// mu guards the fields below, and all shards and peers. It is never held while waiting. The comment of a method
 	// says so if its caller must hold mu.
-	mu        sync.Mutex
-	changed   chan struct{} // closed and replaced by notify
-	self      card
-	cards     map[member.NodeID]heardCard
-	peers     map[uint64]*peer            // the other members that are reachable, by run
-	doubted   map[member.NodeID]uint64    // the runs that are not
-	otherSide map[member.NodeID]time.Time // see [host.noteOtherSide]
+	mu      sync.Mutex
+	changed chan struct{} // closed and replaced by notify
+	self    card
+	cards   map[member.NodeID]heardCard
+	peers   map[uint64]*peer         // the other members that are reachable, by run
+	doubted map[member.NodeID]uint64 // the runs that are not
+	// otherSide has the members that may have copies behind a partition of which this is the smaller side, each with
+	// the last time at which the node said so. While there are any, no shard starts empty.
+	otherSide map[member.NodeID]time.Time
 	layout    *layout
 	bereaved  bool  // some member has gone that may have had keys
 	bytes     int64 // of all shards

@@ -26,8 +26,14 @@ type Map[V any] struct {
 // ctx does not limit the life of the map. The member takes its share of the keys when the node is ready; see
 // [Map.WaitSettled]. Its zone is the one that the node has now.
 //
-// A node that has started alone may be the restarted seed of a running cluster. Unless its address is a loopback address, the map
-// therefore waits for a second node, until 15 s after the node's start on a LAN, and 30 s on a WAN.
+// If no listed member has the map open, it may still exist at members that the node has not met:
+//
+//   - Nodes that start without a data directory, or with an empty one, may be the restarted seeds of a running cluster. The map
+//     waits until that cluster has had time to find them, which is 15 s after the node's start on a LAN, and 30 s on a WAN.
+//     A node with a loopback address does not wait.
+//   - A node that misses at least half of the cluster of its last run waits until those peers return or are retired.
+//
+// [hearsay.Node.Bootstrap] ends both waits.
 //
 // The map uses the metadata key "shard/NAME", and topics that begin with it. A node can have each name open only once,
 // and needs a MaxMessageSize of at least 512 KiB.

@@ -193,9 +193,12 @@ func (h *host) closeOnce(ctx context.Context) error {
 // handOver returns when the owners have released all copies of this member, or when that cannot happen.
 func (h *host) handOver(ctx context.Context) {
 	h.mu.Lock()
-	serves := h.self.Phase == serving
+	from := h.self.Phase
 	h.mu.Unlock()
-	if serves { // otherwise draining would make it an owner
+	if from == waiting { // it has no copies, and a card would tell others that the map exists
+		return
+	}
+	if from == serving { // otherwise draining would make it an owner
 		h.enter(draining)
 		h.await(ctx, func() bool { return h.layout.next.Len() == 0 || h.allShards((*shard).isPlaced) })
 	}

@@ -62,9 +62,48 @@ func TestRestartedSeedDoesNotTakeTheMapForNew(t *testing.T) {
 	}
 }
 
+func TestSeedThatRestartsWithAnotherNodeDoesNotTakeTheMapForNew(t *testing.T) {
+	for n := range uint64(4) {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFleet(t, hearsaytest.Options{Nodes: 5, Seed: testseed.Shift(n), Config: firstIsSeed}, fewShards)
+			f.settle()
+			f.fill(10, "old")
+			if err := errors.Join(f.Stop(0), f.Stop(1)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(20 * time.Second)
+			f.Start(0)
+			f.Start(1)
+			for k := range 10 {
+				f.expect(k%2, fmt.Sprint(k), "old")
+			}
+		})
+	}
+}
+
+func TestBootstrapEndsTheWaitForFormerPeers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, hearsaytest.Options{Nodes: 2, Disks: true, Config: firstIsSeed}, fewShards)
+		f.settle()
+		time.Sleep(time.Minute)
+		f.Partition([]int{0})
+		f.Crash(0)
+		f.Start(0)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		if err := f.at(0).WaitSettled(ctx); err == nil || !strings.Contains(err.Error(), "Node.Bootstrap") {
+			t.Fatalf("WaitSettled = %v; want an error that names the way out", err)
+		}
+		if err := f.Node(0).Bootstrap(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		f.expect(0, "k", "")
+	})
+}
+
 func TestLoneNodeSaysWhatItWaitsFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const reason = "a running cluster may have this node as its seed"
+		const reason = "a running cluster may have the map"
 		var log strings.Builder
 		f := newFleet(t, hearsaytest.Options{Nodes: 1, Config: func(_ int, cfg *hearsay.Config) {
 			cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
@@ -82,6 +121,25 @@ func TestLoneNodeSaysWhatItWaitsFor(t *testing.T) {
 		f.Crash(0)
 		if strings.Count(log.String(), reason) != 1 {
 			t.Errorf("the log is:\n%s", &log)
+		}
+	})
+}
+
+func TestCallsSayWhyTheNodeIsNotReady(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, hearsaytest.Options{Nodes: 2, Config: firstIsSeed}, fewShards)
+		f.settle()
+		f.Crash(0)
+		f.Crash(1)
+		f.Start(1)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, _, errGet := f.at(1).Get(ctx, "k")
+		for _, err := range []error{errGet, f.at(1).WaitSettled(ctx)} {
+			wantError(t, err, context.DeadlineExceeded, false)
+			if !strings.Contains(err.Error(), "no seed has answered") {
+				t.Errorf("%q does not give the reason", err)
+			}
 		}
 	})
 }
@@ -116,9 +174,15 @@ func TestNewMapWaitsNoLongerThanNecessary(t *testing.T) {
 		},
 		"as its own only seed":    {cluster: hearsaytest.Options{Config: ownSeed}, want: 15 * time.Second},
 		"a while after the start": {then: func(*testing.T, *hearsaytest.Cluster) { time.Sleep(10 * time.Second) }, want: 5 * time.Second},
-		"with a second node":      {then: func(_ *testing.T, c *hearsaytest.Cluster) { c.Add() }, want: 3 * time.Second},
-		"after Bootstrap": {cluster: hearsaytest.Options{Config: ownSeed}, then: func(t *testing.T, c *hearsaytest.Cluster) {
+		"with a second node":      {then: func(_ *testing.T, c *hearsaytest.Cluster) { c.Add() }, want: 15 * time.Second},
+		"after Bootstrap": {then: func(t *testing.T, c *hearsaytest.Cluster) {
 			if err := c.Node(0).Bootstrap(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}},
+		"with the disk of an earlier run": {cluster: hearsaytest.Options{Disks: true}, then: func(t *testing.T, c *hearsaytest.Cluster) {
+			time.Sleep(time.Minute)
+			if err := c.Restart(0); err != nil {
 				t.Fatal(err)
 			}
 		}},

@@ -135,7 +135,8 @@ func (s *story) cutOff(side []int) {
 }
 
 func (s *story) play() {
-	for k := range idleKeys { // the members have only just opened the map
+	time.Sleep(14 * time.Second) // a new map starts after 15 s, so the first calls arrive before it has settled
+	for k := range idleKeys {
 		s.do(s.pick(), call{kind: put, key: fmt.Sprint("idle", k), word: "idle"})
 	}
 	s.settle()

@@ -57,7 +57,7 @@ func (h *host) warnOfStall() {
 	last := h.obstacle
 	h.obstacle = obstacle{}
 	h.mu.Unlock()
-	if err := h.node.Ready(); err != nil {
+	if err := h.waitsFor(); err != nil {
 		attrs = append(attrs, "err", err)
 	} else if m, listed := h.node.LookupID(last.peer); listed {
 		attrs = append(attrs, "peer", m.Name, "err", last.err)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
@@ -38,6 +39,7 @@ func TestCartsSurviveARollingRestartAndACrash(t *testing.T) {
 			}
 			return strings.TrimSpace(w.Body.String())
 		}
+		time.Sleep(15 * time.Second) // a new map waits that long, in case a running cluster has it
 		for i := range instances {
 			request(i, http.MethodGet, "/ready")
 		}

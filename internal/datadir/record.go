@@ -34,6 +34,11 @@ type State struct {
 	CatchUp *catchup.Saved
 }
 
+// KnowsItsCluster reports whether the node has finished an initial sync, and returns to its peers by itself.
+func (s *State) KnowsItsCluster() bool {
+	return s.CatchUp != nil && s.CatchUp.State == catchup.Loaded && !s.Left
+}
+
 // AbandonSync forgets an initial sync that has not finished, so that the node does not wait for that cluster.
 // It also changes the copies of s, which share its CatchUp.
 func (s *State) AbandonSync() {
