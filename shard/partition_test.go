@@ -77,6 +77,8 @@ func TestSmallerSideWaitsForTheRestWhenOneMemberReturns(t *testing.T) {
 			f.t.Errorf("%d shards were given up", lost)
 		}
 		_ = f.readSplit(0)
+		time.Sleep(2 * time.Minute) // the rest stay away, and must not block their shards for days
+		f.wantLoss()
 	})
 }
 
