@@ -104,24 +104,21 @@ func cmdAwait(ts *testscript.TestScript, _ bool, args []string) {
 	defer cl.CloseIdle()
 	ctx, cancel := context.WithTimeout(context.Background(), scriptTime)
 	defer cancel()
-	for _, err := range cl.Events(ctx) {
-		ts.Check(err)
+	// It polls, because the command streams could take a stream that is still closing for the one that it waits for.
+	ts.Check(launch.Await(ctx, scriptTime, 10*time.Millisecond, func() error {
 		members, err := cl.Members(ctx)
 		ts.Check(err)
-		missing := 0
 		for _, want := range args[1:] {
 			found := false
 			for _, m := range members {
 				found = found || want == m.Name+"="+m.State || m.Conflict && want == m.Name+"=conflict"
 			}
 			if !found {
-				missing++
+				return fmt.Errorf("agent %s does not list %s", args[0], want)
 			}
 		}
-		if missing == 0 {
-			return
-		}
-	}
+		return nil
+	}))
 }
 
 // streams NAME COUNT waits until COUNT readers have a stream open at an agent.
