@@ -182,20 +182,6 @@ func (dg *digests) addEnding(d *dedup.Digest, e dedup.Ending) {
 	d.AddEntry(&entry)
 }
 
-// AppendHeard appends a digest to b. The digest lists the broadcasts that this node has heard, for
-// each origin that has broadcasts in the window. A peer that lacks some of them pulls them. With
-// ask, the peer also sends its own digest. AppendHeard is for drivers without pings, which send a
-// digest now and then.
-func (dg *digests) AppendHeard(b []byte, ask bool) []byte {
-	d := dg.links.msg.digest.Begin()
-	for _, o := range dg.heard.origins {
-		if o.recent(dg.now) {
-			o.addTo(d)
-		}
-	}
-	return wire.Append(b, d.Message(wire.Heard{Ask: ask}))
-}
-
 // SetJoining says whether a contact is sending this node what it knows of the cluster. A baseline
 // is accepted only during that time.
 func (dg *digests) SetJoining(joining bool) { dg.joining = joining }
