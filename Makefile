@@ -67,10 +67,10 @@ swarm: ## random faults for five minutes, on seeds that follow from the commit
 	$(GO) run ./cmd/hearsay sim swarm --seed=$$(tools/seed) --for=5m --marks
 
 canary: ## a handful of broken builds, each of which the swarm must catch
-	$(GO) run ./internal/sim/mutants/run map-order never-refute heal-off malformed-panics suspicion-zero budget-off harmless-memory
+	$(GO) run ./internal/lab/mutants/run map-order never-refute heal-off malformed-panics suspicion-zero budget-off harmless-memory
 
 mutants: ## every broken build until it is caught
-	$(GO) run ./internal/sim/mutants/run
+	$(GO) run ./internal/lab/mutants/run
 
 model: ## the model of claims, exhaustively, and its mutants; needs spin and a C compiler
 	test/model/check

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/missed"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/missed"
 	"github.com/hearsay-gossip/hearsay/internal/node/driver"
 	"github.com/hearsay-gossip/hearsay/internal/node/feed"
 )

@@ -2,7 +2,7 @@ package agent
 
 import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/journal"
-	"github.com/hearsay-gossip/hearsay/internal/hang"
+	"github.com/hearsay-gossip/hearsay/internal/base/hang"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
+	"github.com/hearsay-gossip/hearsay/internal/disk/ringfiles"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
-	"github.com/hearsay-gossip/hearsay/internal/ringfiles"
 	"github.com/hearsay-gossip/hearsay/rotation"
 	"github.com/hearsay-gossip/hearsay/seal"
 )

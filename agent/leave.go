@@ -12,7 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/door"
-	"github.com/hearsay-gossip/hearsay/internal/settle"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/settle"
 )
 
 // sayGoodbye leaves for a stop. It fails only if data is lost: that on the disk is sent after the next start.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/internal/datadir"
-	"github.com/hearsay-gossip/hearsay/internal/placement"
+	"github.com/hearsay-gossip/hearsay/internal/disk/datadir"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/placement"
 )
 
 func TestOnlyAnAgentThatIsOffRingsSaysSo(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/datadir"
+	"github.com/hearsay-gossip/hearsay/internal/disk/datadir"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
-	"github.com/hearsay-gossip/hearsay/internal/hang"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/hang"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 )
 
 // Reload is what may change while an agent runs.

@@ -9,8 +9,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
-	"github.com/hearsay-gossip/hearsay/internal/datadir"
-	"github.com/hearsay-gossip/hearsay/internal/placement"
+	"github.com/hearsay-gossip/hearsay/internal/disk/datadir"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/placement"
 )
 
 // nodeMeta reads NodeMeta. Its limits are those within which the catalog shows metadata.

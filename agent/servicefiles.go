@@ -18,9 +18,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/definition"
 	"github.com/hearsay-gossip/hearsay/internal/agent/servicedir"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
-	"github.com/hearsay-gossip/hearsay/internal/hang"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/hang"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 )
 
 // filesEvery is how often the agent checks whether the files of services have changed.

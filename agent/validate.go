@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 )
 
 // ValidateFiles returns what is wrong with the key, the tokens, the certificates, the paths and the ports that a

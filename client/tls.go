@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/tlsfiles"
 )
 
 // pingAfter is how long a connection of HTTP/2 may be silent before the client tests it. All calls

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/bubble"
+	"github.com/hearsay-gossip/hearsay/internal/base/bubble"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 

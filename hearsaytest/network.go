@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/bubble"
+	"github.com/hearsay-gossip/hearsay/internal/base/bubble"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"iter"
 
-	"github.com/hearsay-gossip/hearsay/internal/placement"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/placement"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/placement"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/placement"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/hearsay-gossip/hearsay/internal/sigcache"
+	"github.com/hearsay-gossip/hearsay/internal/base/sigcache"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

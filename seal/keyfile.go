@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/internal/errno"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
-	"github.com/hearsay-gossip/hearsay/internal/secretfile"
+	"github.com/hearsay-gossip/hearsay/internal/base/errno"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/secretfile"
 )
 
 // Errors of key files.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/internal/sigcache"
+	"github.com/hearsay-gossip/hearsay/internal/base/sigcache"
 )
 
 func TestOnlyTheVerySignatureIsRemembered(t *testing.T) {

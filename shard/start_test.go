@@ -13,7 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
-	"github.com/hearsay-gossip/hearsay/internal/bubble"
+	"github.com/hearsay-gossip/hearsay/internal/base/bubble"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/shard"

@@ -1,8 +1,8 @@
 package sim
 
 import (
-	"github.com/hearsay-gossip/hearsay/internal/observer"
-	"github.com/hearsay-gossip/hearsay/internal/placement"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/observer"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/placement"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/hearsay-gossip/hearsay/internal/reuse"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/reuse"
 )
 
 // keeper is what one process knows about the idle connections that it keeps.

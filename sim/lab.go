@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/placement"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/placement"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

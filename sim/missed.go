@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/missed"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/missed"
 )
 
 // subscriptions has the handlers of messages that [Lab.OnStart] has added to a node with a disk. They continue from one

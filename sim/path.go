@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/netpath"
 	"github.com/hearsay-gossip/hearsay/internal/core"
-	"github.com/hearsay-gossip/hearsay/internal/netpath"
 )
 
 // Path makes one direction of a link late or lossy, however little the cluster sends. It adds to the [Network]. The

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/frontend/request"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
-	"github.com/hearsay-gossip/hearsay/internal/request"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/core/facts"
-	"github.com/hearsay-gossip/hearsay/internal/sim/storage"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/storage"
 )
 
 // A simulated disk takes saveTime for a save that somebody waits for. While it hangs, the save fails after

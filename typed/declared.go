@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/internal/request"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/request"
 )
 
 // Only the text of a handler's error travels. To tell the caller which declared errors it wraps, the text begins with

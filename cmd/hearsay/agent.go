@@ -28,8 +28,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/memory"
 	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
 	"github.com/hearsay-gossip/hearsay/internal/agent/setting"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
-	"github.com/hearsay-gossip/hearsay/internal/secretfile"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/secretfile"
 )
 
 // agentCmd has a flag for each setting.

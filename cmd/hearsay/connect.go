@@ -11,8 +11,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/internal/agent/configfile"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
 // connection holds the flags that say how to reach an agent.

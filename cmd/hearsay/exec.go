@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/reaper"
+	"github.com/hearsay-gossip/hearsay/internal/base/reaper"
 )
 
 // killDelay is how long a command may take to end once its time is over.

@@ -18,7 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
+	"github.com/hearsay-gossip/hearsay/internal/base/tlsfiles"
 )
 
 // Pauses between attempts to reach an agent again. They grow: most agents are back within a second

@@ -15,7 +15,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/reaper"
+	"github.com/hearsay-gossip/hearsay/internal/base/reaper"
 )
 
 const (

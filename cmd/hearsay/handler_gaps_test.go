@@ -12,7 +12,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
+	"github.com/hearsay-gossip/hearsay/internal/base/tlsfiles"
 )
 
 func TestAfterAGapAReaderIsToldTheDifference(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
-	"github.com/hearsay-gossip/hearsay/internal/settle"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/settle"
 )
 
 type kvCmd struct {

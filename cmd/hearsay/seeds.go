@@ -3,7 +3,7 @@ package main
 import (
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 )
 
 // seeds returns the seeds in the values of --join. A value may list several, but a command is the whole

@@ -23,8 +23,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/configfile"
-	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
-	"github.com/hearsay-gossip/hearsay/internal/atomicfile"
+	"github.com/hearsay-gossip/hearsay/internal/base/atomicfile"
+	"github.com/hearsay-gossip/hearsay/internal/base/tlsfiles"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/agent"
-	"github.com/hearsay-gossip/hearsay/internal/atomicfile"
+	"github.com/hearsay-gossip/hearsay/internal/base/atomicfile"
 )
 
 // systemd tells the service manager how the agent is, as sd_notify(3) describes: with one

@@ -13,9 +13,9 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/command/migrate"
 	"github.com/hearsay-gossip/hearsay/internal/command/spool"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 )
 
 type kvExportCmd struct {

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/agent"
+	"github.com/hearsay-gossip/hearsay/internal/base/secretfile"
 	"github.com/hearsay-gossip/hearsay/internal/command/validate"
-	"github.com/hearsay-gossip/hearsay/internal/secretfile"
 )
 
 // validateCmd takes all settings of the agent, from the same places.

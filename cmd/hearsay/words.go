@@ -3,7 +3,7 @@ package main
 import (
 	"errors"
 
-	"github.com/hearsay-gossip/hearsay/internal/argv"
+	"github.com/hearsay-gossip/hearsay/internal/base/argv"
 )
 
 // splitWords is [argv.Split] for the value of a flag.

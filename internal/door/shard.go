@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/hinge"
+	"github.com/hearsay-gossip/hearsay/internal/base/hinge"
 )
 
 // AddShard tells a node of a map of package shard, which is open until ctx ends. [hearsay.Node.Stats] then includes its

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	. "github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/bubble"
+	"github.com/hearsay-gossip/hearsay/internal/base/bubble"
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"

@@ -20,7 +20,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 	"github.com/hearsay-gossip/hearsay/transport"
 )
 

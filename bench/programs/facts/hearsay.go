@@ -7,7 +7,7 @@ import (
 	"net"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/sigcache"
+	"github.com/hearsay-gossip/hearsay/internal/base/sigcache"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/udp"
 )

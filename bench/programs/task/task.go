@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/sigcache"
 	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
 	"github.com/hearsay-gossip/hearsay/internal/lab/loopback"
-	"github.com/hearsay-gossip/hearsay/internal/sigcache"
 )
 
 const (

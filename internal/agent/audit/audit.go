@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/errno"
-	"github.com/hearsay-gossip/hearsay/internal/hang"
+	"github.com/hearsay-gossip/hearsay/internal/base/errno"
+	"github.com/hearsay-gossip/hearsay/internal/base/hang"
 )
 
 // Outcome says how a request ended.

@@ -19,8 +19,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
-	"github.com/hearsay-gossip/hearsay/internal/limit"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/limit"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 )
 
 // The entries of a backup are held in memory, since nothing may be deleted before all have proved

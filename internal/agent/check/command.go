@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/internal/reaper"
+	"github.com/hearsay-gossip/hearsay/internal/base/reaper"
 )
 
 // killDelay is how long the children of a command may keep its output open after it has ended.

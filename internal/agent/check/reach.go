@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
-	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
-	"github.com/hearsay-gossip/hearsay/internal/errno"
-	"github.com/hearsay-gossip/hearsay/internal/sockets"
+	"github.com/hearsay-gossip/hearsay/internal/agent/sockets"
+	"github.com/hearsay-gossip/hearsay/internal/base/errno"
+	"github.com/hearsay-gossip/hearsay/internal/base/tlsfiles"
 )
 
 // errNetwork is returned for an address that checks may not reach.

@@ -12,7 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpaddr"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/setting"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

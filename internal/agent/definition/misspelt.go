@@ -10,7 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
-	"github.com/hearsay-gossip/hearsay/internal/typo"
+	"github.com/hearsay-gossip/hearsay/internal/base/typo"
 )
 
 // An unknown key is only a warning, since it may be one of a newer Consul. But if it hides a check, the service would

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
-	"github.com/hearsay-gossip/hearsay/internal/trial"
+	"github.com/hearsay-gossip/hearsay/internal/node/trial"
 	"github.com/hearsay-gossip/hearsay/rotation"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/hang"
-	"github.com/hearsay-gossip/hearsay/internal/trial"
+	"github.com/hearsay-gossip/hearsay/internal/base/hang"
+	"github.com/hearsay-gossip/hearsay/internal/node/trial"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

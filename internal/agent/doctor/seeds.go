@@ -10,7 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/trial"
+	"github.com/hearsay-gossip/hearsay/internal/node/trial"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

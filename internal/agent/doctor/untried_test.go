@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/hearsay-gossip/hearsay/internal/hang"
+	"github.com/hearsay-gossip/hearsay/internal/base/hang"
 )
 
 func TestASlowCheckOfTheSettingsIsNoMistakeInThem(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation/watch"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 )
 
 // proof is a [watch.Path] that lasts until its context ends.

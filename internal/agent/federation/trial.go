@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
+	"github.com/hearsay-gossip/hearsay/internal/base/tlsfiles"
 )
 
 // trialLifetime is long enough for a trial, and too short to forget that it was one.

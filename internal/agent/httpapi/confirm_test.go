@@ -13,7 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/door"
-	"github.com/hearsay-gossip/hearsay/internal/settle"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/settle"
 )
 
 // timed makes a request, "METHOD PATH". It returns the answer, its warnings, and how long it took.

@@ -19,7 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/shapes"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

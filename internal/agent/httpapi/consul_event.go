@@ -17,7 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/filter"
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/shapes"
 	"github.com/hearsay-gossip/hearsay/internal/agent/recent"
-	"github.com/hearsay-gossip/hearsay/internal/glob"
+	"github.com/hearsay-gossip/hearsay/internal/base/glob"
 )
 
 // consulEvents serves messages in the form of Consul's user events.

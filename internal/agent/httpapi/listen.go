@@ -15,7 +15,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/pace"
-	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
+	"github.com/hearsay-gossip/hearsay/internal/base/tlsfiles"
 )
 
 // DefaultConnsPerClient is the default of [Config.ConnsPerClient]. A blocking query holds a connection

@@ -11,7 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/filter"
-	"github.com/hearsay-gossip/hearsay/internal/glob"
+	"github.com/hearsay-gossip/hearsay/internal/base/glob"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/pace"
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/turnstile"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 )
 
 // waiters are the requests that take long: streams, and reads that wait for a change. All handlers

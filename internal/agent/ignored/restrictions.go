@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/typo"
+	"github.com/hearsay-gossip/hearsay/internal/base/typo"
 )
 
 // These patterns match whole normalized names. A name such as ExcludedDatacenters or DNSTTL means something else.

@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/tlsfiles"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 )
 
 // The errors of a [Store]. Only after ErrUnknown may a transaction have taken effect.

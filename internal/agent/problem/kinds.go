@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/hang"
+	"github.com/hearsay-gossip/hearsay/internal/base/hang"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/base/hang"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/door"
-	"github.com/hearsay-gossip/hearsay/internal/hang"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/door"
-	"github.com/hearsay-gossip/hearsay/internal/settle"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/settle"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hearsay-gossip/hearsay/internal/typo"
+	"github.com/hearsay-gossip/hearsay/internal/base/typo"
 )
 
 // Skipped returns a warning for each file of a directory that looks like a definition, but is not read.

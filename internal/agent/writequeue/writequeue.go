@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 )
 
 // ErrOptions is wrapped by every error about a measurement that cannot be

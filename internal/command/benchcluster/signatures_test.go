@@ -3,7 +3,7 @@ package benchcluster
 import (
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/internal/sigcache"
+	"github.com/hearsay-gossip/hearsay/internal/base/sigcache"
 )
 
 // cachesAfter starts a cluster, and returns the caches that two more nodes would get.

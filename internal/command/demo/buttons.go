@@ -14,7 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/discover"
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi"
-	"github.com/hearsay-gossip/hearsay/internal/trace"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/trace"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/internal/agent/reach"
-	"github.com/hearsay-gossip/hearsay/internal/trace"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/trace"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/udp"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 const (

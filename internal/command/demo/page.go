@@ -11,7 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/discover"
 	"github.com/hearsay-gossip/hearsay/internal/agent/ui"
-	"github.com/hearsay-gossip/hearsay/internal/errno"
+	"github.com/hearsay-gossip/hearsay/internal/base/errno"
 )
 
 // server is the node that is an agent and serves the page.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
-	"github.com/hearsay-gossip/hearsay/internal/trace"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/trace"
 )
 
 // trail is who told whom one piece of news. Nodes are known by their index.

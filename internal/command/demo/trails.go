@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/trace"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/trace"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

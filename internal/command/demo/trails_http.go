@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/trace"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/trace"
 )
 
 // trailHead is a trail in the list that the page polls.

@@ -22,8 +22,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
-	"github.com/hearsay-gossip/hearsay/internal/agent/tlsfiles"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/tlsfiles"
 )
 
 // responseMax bounds a response in bytes: the names of a million keys of 250 bytes.

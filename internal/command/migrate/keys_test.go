@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/limit"
+	"github.com/hearsay-gossip/hearsay/internal/base/limit"
 )
 
 func TestTheSievePassesWhatCanBeStored(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 )
 
 // prefixFor returns the prefix that a program needs in etcd if it locks a key, or writes it conditionally. That is

@@ -1,7 +1,7 @@
 package metadata
 
 import (
-	"github.com/hearsay-gossip/hearsay/internal/index"
+	"github.com/hearsay-gossip/hearsay/internal/base/index"
 	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 )

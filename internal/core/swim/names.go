@@ -1,9 +1,9 @@
 package swim
 
 import (
+	"github.com/hearsay-gossip/hearsay/internal/base/index"
 	"github.com/hearsay-gossip/hearsay/internal/core/census"
 	"github.com/hearsay-gossip/hearsay/internal/core/effect"
-	"github.com/hearsay-gossip/hearsay/internal/index"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/client/api"
-	"github.com/hearsay-gossip/hearsay/internal/sockets"
+	"github.com/hearsay-gossip/hearsay/internal/agent/sockets"
 )
 
 // host has an agent, applications and clients. The latter two outlive the agent.

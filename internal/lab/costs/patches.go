@@ -71,9 +71,9 @@ func digest(public, message []byte) []byte {
 // treePatches apply to the measured code.
 var treePatches = []patch{
 	// An fdatasync counts as an fsync.
-	{file: "internal/snapshot/sync_linux.go", old: "func syncData(f *os.File) error {", new: "$0 return f.Sync();", optional: true},
+	{file: "internal/disk/snapshot/sync_linux.go", old: "func syncData(f *os.File) error {", new: "$0 return f.Sync();", optional: true},
 	// The nodes of a process share a cache of good signatures, which would hide the checks of all but one of them.
-	{file: "internal/sigcache/sigcache.go", old: "if !ed25519.Verify(pub, msg, sig) {", new: "return ed25519.Verify(pub, msg, sig); $0"},
+	{file: "internal/base/sigcache/sigcache.go", old: "if !ed25519.Verify(pub, msg, sig) {", new: "return ed25519.Verify(pub, msg, sig); $0"},
 }
 
 // overlay has the patched text of files, by path.

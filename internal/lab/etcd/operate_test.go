@@ -11,9 +11,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/locks"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 	"github.com/hearsay-gossip/hearsay/internal/lab/certs"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 func TestLockOutlastsTheLossOfMembers(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 )
 
 // Workload is one kind of measurement.

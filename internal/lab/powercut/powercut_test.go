@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/internal/errno"
+	"github.com/hearsay-gossip/hearsay/internal/base/errno"
 )
 
 func TestOnlyWhatWasSyncedSurvives(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 const root = "../../.."
 
 func TestCoreIsPure(t *testing.T) {
-	reports, err := Check(root, "./internal/core/...", "./internal/glob/...", "./internal/index/...", "./internal/agent/services/...", "./member/...", "./internal/wire/...")
+	reports, err := Check(root, "./internal/core/...", "./internal/base/glob/...", "./internal/base/index/...", "./internal/agent/services/...", "./member/...", "./internal/wire/...")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // backDoors checks that no package lends its private parts through a global variable: none is of type any, and no
-// init sets one of another package. Package internal/hinge does that job with types.
+// init sets one of another package. Package internal/base/hinge does that job with types.
 func backDoors(files []File) []Problem {
 	var problems []Problem
 	for _, f := range files {
@@ -27,7 +27,7 @@ func backDoors(files []File) []Problem {
 			continue
 		}
 		report := func(n ast.Node, what string) {
-			problems = append(problems, Problem{"door", f.Path, fset.Position(n.Pos()).Line, what + ": use internal/hinge"})
+			problems = append(problems, Problem{"door", f.Path, fset.Position(n.Pos()).Line, what + ": use internal/base/hinge"})
 		}
 		ast.Inspect(parsed, func(n ast.Node) bool {
 			switch n := n.(type) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/discover"
-	"github.com/hearsay-gossip/hearsay/internal/bubble"
+	"github.com/hearsay-gossip/hearsay/internal/base/bubble"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/ring"
 	"github.com/hearsay-gossip/hearsay/seal"

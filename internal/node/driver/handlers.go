@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/internal/core"
-	"github.com/hearsay-gossip/hearsay/internal/request"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/request"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )

@@ -8,8 +8,8 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/core/copies"
-	"github.com/hearsay-gossip/hearsay/internal/kv"
-	"github.com/hearsay-gossip/hearsay/internal/settle"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/kv"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/settle"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/core/effect"
-	"github.com/hearsay-gossip/hearsay/internal/trace"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/trace"
 	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 )

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/internal/missed"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/missed"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 

@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/argv"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
-	"github.com/hearsay-gossip/hearsay/internal/reaper"
+	"github.com/hearsay-gossip/hearsay/internal/base/argv"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/reaper"
 )
 
 const (

@@ -3,8 +3,8 @@ package streams
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/frontend/reuse"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
-	"github.com/hearsay-gossip/hearsay/internal/reuse"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 

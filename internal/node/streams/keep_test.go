@@ -14,9 +14,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/reuse"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
-	"github.com/hearsay-gossip/hearsay/internal/reuse"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
 	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"

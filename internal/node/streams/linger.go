@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/reuse"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/reuse"
 )
 
 // The system goes on sending what was written to a closed socket, but only until something arrives for it: then it resets the

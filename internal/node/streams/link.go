@@ -8,8 +8,8 @@ import (
 	"time"
 	"weak"
 
+	"github.com/hearsay-gossip/hearsay/internal/frontend/reuse"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
-	"github.com/hearsay-gossip/hearsay/internal/reuse"
 	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"

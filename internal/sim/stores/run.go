@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/agenda"
 	"github.com/hearsay-gossip/hearsay/internal/core/draw"
 	"github.com/hearsay-gossip/hearsay/internal/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/core/facts"
-	"github.com/hearsay-gossip/hearsay/internal/sim/agenda"
 	"github.com/hearsay-gossip/hearsay/internal/sim/check"
 	"github.com/hearsay-gossip/hearsay/internal/sim/swarm"
 	"github.com/hearsay-gossip/hearsay/internal/wire"

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/netpath"
 	"github.com/hearsay-gossip/hearsay/internal/core"
-	"github.com/hearsay-gossip/hearsay/internal/netpath"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 

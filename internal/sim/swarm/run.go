@@ -9,9 +9,9 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/storage"
 	"github.com/hearsay-gossip/hearsay/internal/sim/check"
 	"github.com/hearsay-gossip/hearsay/internal/sim/oracle"
-	"github.com/hearsay-gossip/hearsay/internal/sim/storage"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/sim"
 )

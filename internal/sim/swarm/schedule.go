@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/netpath"
+	"github.com/hearsay-gossip/hearsay/internal/base/netpath"
 )
 
 // Schedule says everything about a run. Nodes are numbered from 1.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/hearsay-gossip/hearsay/internal/mss"
+	"github.com/hearsay-gossip/hearsay/internal/transport/mss"
 )
 
 // dial connects to an address. A host where no process listens answers with a reset, and most firewalls

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/hearsay-gossip/hearsay/internal/mss"
+	"github.com/hearsay-gossip/hearsay/internal/transport/mss"
 	"github.com/hearsay-gossip/hearsay/transport"
 )
 

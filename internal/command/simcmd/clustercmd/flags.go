@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/argument"
 	"github.com/hearsay-gossip/hearsay/internal/command/tabular"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/sim/scenario"
 	"github.com/hearsay-gossip/hearsay/sim"
 )

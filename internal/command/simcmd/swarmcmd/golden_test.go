@@ -13,8 +13,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/clitest"
+	"github.com/hearsay-gossip/hearsay/internal/lab/mutants"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
-	"github.com/hearsay-gossip/hearsay/internal/sim/mutants"
 )
 
 // The output of a swarm for a correct build, and for one that never refutes: the failure, the

@@ -8,9 +8,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/argument"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/meter"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/sim/swarm"
 )
 

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/index"
 	"github.com/hearsay-gossip/hearsay/internal/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/core/swim"
-	"github.com/hearsay-gossip/hearsay/internal/index"
 	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 )

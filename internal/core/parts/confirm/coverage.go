@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/index"
 	"github.com/hearsay-gossip/hearsay/internal/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/internal/core/congestion"
 	"github.com/hearsay-gossip/hearsay/internal/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/core/swim"
-	"github.com/hearsay-gossip/hearsay/internal/index"
 	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 )

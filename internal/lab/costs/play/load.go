@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 	"github.com/hearsay-gossip/hearsay/internal/lab/costs/cell"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 // busyDeliveries returns how many messages a second arrive in a busy cluster, at all nodes together. The bound keeps

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/netpath"
 	"github.com/hearsay-gossip/hearsay/internal/lab/costs/cell"
-	"github.com/hearsay-gossip/hearsay/internal/netpath"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 

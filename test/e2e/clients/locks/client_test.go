@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 )
 
 // mix is the distribution of requests. Reads are frequent, because they reveal what the writes have done.

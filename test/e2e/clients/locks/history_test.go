@@ -14,8 +14,8 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 const (

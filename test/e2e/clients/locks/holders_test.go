@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
 )
 
 const (

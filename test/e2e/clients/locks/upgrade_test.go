@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 )
 
 // sessionKinds are the bodies of a session with a TTL, a session that its agent renews, and an endless session.

@@ -12,7 +12,7 @@ func TestEmbeddersDoNotLinkTheCompressor(t *testing.T) {
 	testsize.Slow(t)
 	const control = "github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/gzipped"
 	list := exec.CommandContext(t.Context(), "go", "list", "-f", "{{.ImportPath}} {{.Deps}}", control,
-		".", "./internal/agent/catalog", "./client/...", "./discover", "./ring", "./rotation", "./seal", "./sim", "./internal/snapshot", "./transport", "./typed", "./view")
+		".", "./internal/agent/catalog", "./client/...", "./discover", "./ring", "./rotation", "./seal", "./sim", "./internal/disk/snapshot", "./transport", "./typed", "./view")
 	list.Dir, list.Stderr = "../../../../..", t.Output()
 	out, err := list.Output()
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
-	"github.com/hearsay-gossip/hearsay/internal/plaintext"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 )
 
 // List returns an empty list for nil, since clients distinguish that from null.

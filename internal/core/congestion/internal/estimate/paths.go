@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/index"
+	"github.com/hearsay-gossip/hearsay/internal/base/index"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
