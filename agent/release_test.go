@@ -91,6 +91,14 @@ var written = map[string]struct {
 		checkKeys(t, a, "68695612", "60660699")
 		checkStoredQuery(t, clientOf(t, a))
 	}},
+	"c28bf7d": {"182d696a", func(t *testing.T, a *Agent) {
+		checkServices(t, a)
+		checkKeys(t, a, "527ec66c", "c18575f9")
+		checkStoredQuery(t, clientOf(t, a))
+		if got := a.Node().Facts("types").Counter("reset").Value(); got != 2 {
+			t.Errorf("the counter whose reset has crossed an addition is %d, want 2", got)
+		}
+	}},
 }
 
 func TestOnlyItsOwnerGetsTheDataOfARelease(t *testing.T) {
@@ -259,6 +267,19 @@ func TestTokensOfEveryReleaseKeepTheirRights(t *testing.T) {
 			start(t, cfgB)
 			checkTokens(t, a)
 		})
+	}
+}
+
+func TestPoliciesOfEveryReleaseStillApplyInAllZones(t *testing.T) {
+	testsize.Slow(t)
+	for _, release := range releases.Since(t, "c28bf7d") {
+		cfg, _ := leftBy(t, release)
+		cfg.DataDir, cfg.Zone = "", "east"
+		a := start(t, enforcing(t, cfg))
+		restore(t, holderOf(t, a, managementToken), release, client.RestoreOptions{})
+		if _, err := holderOf(t, a, "55555555-5555-4555-8555-555555555555").Pair(t.Context(), "config/mode"); err != nil {
+			t.Errorf("%s: a policy for dc1 grants nothing in a zone: %v", release, err)
+		}
 	}
 }
 

@@ -154,7 +154,7 @@ func (c *cluster) add(ctx context.Context) (*agent, error) {
 	secret := filepath.Join(a.dir, "secret")
 	a.args = []string{"agent", "--name", a.name, "--secret", secret, "--bind", a.ip + ":7946", "--http", a.ip + ":8500", "--dns", a.ip + ":8600"}
 	if c.diskless {
-		a.args = append(a.args, launch.WithoutData(ctx, c.program)...)
+		a.args = append(a.args, "--data", "off")
 	} else {
 		a.args = append(a.args, "--data", filepath.Join(a.dir, "data"))
 	}

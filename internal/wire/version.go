@@ -9,14 +9,10 @@ type Protocol uint8
 const (
 	// ProtocolVersion is the version that this code speaks.
 	ProtocolVersion Protocol = 9
-	// ProtocolCancel is the first version that knows [CallCanceled].
-	ProtocolCancel Protocol = 9
-	// ProtocolRemains is the first version that knows [Remains].
-	ProtocolRemains Protocol = 9
 	// ProtocolOldest is the oldest version that a live member may speak.
-	ProtocolOldest Protocol = 8
+	ProtocolOldest Protocol = 9
 	// ReleaseOldest is the first release that speaks [ProtocolOldest].
-	ReleaseOldest = "0.10"
+	ReleaseOldest = "0.11"
 )
 
 // Obsolete reports whether a version is older than [ProtocolOldest].

@@ -43,12 +43,7 @@ func (p plan) args() []string {
 	if p.bare {
 		return append([]string{"agent"}, p.more...)
 	}
-	args := []string{"agent", "--name", p.name, "--bind", p.bind, "--http", p.web}
-	if p.data != "" {
-		args = append(args, "--data", p.data)
-	} else {
-		args = append(args, launch.WithoutData(context.Background(), cmp.Or(p.program, binary))...)
-	}
+	args := []string{"agent", "--name", p.name, "--bind", p.bind, "--http", p.web, "--data", cmp.Or(p.data, "off")}
 	if p.ring != "" {
 		args = append(args, "--secret", p.ring)
 	}

@@ -18,6 +18,9 @@ import (
 // more writes what not all releases have. The more.go of each release adds to it, in the order of the releases.
 var more []func(ctx context.Context, a *agent.Agent, askA, askB *client.Client)
 
+// nodeB is the node of the second agent, for what its client cannot write.
+var nodeB *hearsay.Node
+
 // managementToken is empty for releases without ACLs.
 var managementToken string
 
@@ -63,6 +66,7 @@ func write(ctx context.Context, out string) error {
 	defer a.Close()
 	b, askB := start("b", a.Node().Self().Addr.String())
 	defer b.Close()
+	nodeB = b.Node()
 	for len(a.Node().Members()) < 2 || len(b.Node().Members()) < 2 {
 		time.Sleep(10 * time.Millisecond)
 	}

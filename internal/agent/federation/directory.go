@@ -90,7 +90,7 @@ type directory struct {
 // follow keeps the directory up to date until its context ends.
 func (d *directory) follow() {
 	events := d.node.SelectedEvents(d.ctx, func(e *hearsay.Event) bool {
-		return e.Key == "" || e.Key == services.GatewayKey || e.Key == services.DatacenterKey || e.Key == services.VersionKey
+		return e.Key == "" || e.Key == services.GatewayKey || e.Key == services.DatacenterKey
 	})
 	d.readAll()
 	for e := range events {
@@ -124,9 +124,8 @@ func (d *directory) readAll() {
 func (d *directory) read(id member.NodeID) {
 	m, known := d.node.LookupID(id)
 	meta := d.node.LastMetaOf(id)
-	name := cmp.Or(string(meta[services.DatacenterKey]), services.DefaultDatacenter) // release 0.10 publishes no default
-	isAgent := meta[services.VersionKey] != nil
-	isMisnamed := known && isAgent && name != d.own
+	name := string(meta[services.DatacenterKey]) // empty unless the member is an agent
+	isMisnamed := known && name != "" && name != d.own
 	if isMisnamed {
 		d.misnamed.Store(id, name)
 	} else {

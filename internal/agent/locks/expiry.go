@@ -121,7 +121,7 @@ func (s *Store) grantRestOfDelay(ctx context.Context, id string) (int64, error) 
 	if err != nil {
 		return 0, err
 	}
-	// An agent of release 0.8 renews the delay lease without the stopwatch, so the delay lease may have more time left.
+	// The delay lease is renewed after the stopwatch, so it has more time left if the agent was slow between the two.
 	onDelayLease, err := s.etcd.timeToLive(ctx, w.DelayLease)
 	if err != nil {
 		return 0, err

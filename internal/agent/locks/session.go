@@ -17,8 +17,8 @@ const (
 	delayMin = 100 * time.Millisecond
 	// agentTTL applies to a session without a TTL, which its agent renews. It leaves time for a restart of the agent.
 	agentTTL = 15 * time.Second
-	// endlessLife is the lease of a session that only a request can end. It has a lease at all because agents of release 0.8
-	// report a session without a lease as missing when a client renews it.
+	// endlessLife is the lease of a session that only a request can end. It has a lease at all because a renewal
+	// asks etcd whether the lease still exists, also at agents of the last release, which share the rows.
 	endlessLife = 100 * 365 * 24 * time.Hour
 
 	behaviorRelease, behaviorDelete = "release", "delete"

@@ -19,16 +19,11 @@ func TestTagsKeepTheirLineBreaks(t *testing.T) {
 		t.Errorf("after a restart, another agent has the tags %q", got)
 	}
 
-	// Release 0.10 publishes them twice, and release 0.4 saves them in two forms.
+	// Release 0.4 saves them in two forms.
 	const exact, plain = `["v1\n","x"]`, `["v1 ","x"]`
 	former := func(record []byte) []byte {
 		text := strings.Replace(strings.Replace(string(record), `,"exactTags":`+exact, "", 1), exact, plain, 1)
 		return []byte(strings.Replace(text, `"service":`, `"exactTags":`+exact+`,"service":`, 1))
-	}
-	twice := strings.Replace(string(a.meta[keyOf(servicesPrefix, bucketOf("web"))]), `"service":`, `"exactTags":`+exact+`,"service":`, 1)
-	published, err := decodeRecords([]byte(twice), bucketOf("web"), new(sharer))
-	if err != nil || !slices.Equal(published[0].Service.Tags, tags) {
-		t.Errorf("published twice: %+v, %v", published, err)
 	}
 	if a.disk[1] = former(a.disk[1]); !strings.Contains(string(a.disk[1]), plain) {
 		t.Fatalf("the saved record is %s", a.disk[1])

@@ -167,7 +167,7 @@ func TestARevocationEndsASecretThatSeveralAgentsHaveTakenAtOnce(t *testing.T) {
 				time.Sleep(time.Minute)
 				_, err := stores[1].Revoke(t.Context(), acl.TokenKey, accessor, false)
 				check(t, err)
-				if _, marked := stores[1].facts.Get(acl.RevokedKey + twin); marked != heals { // all that release 0.5 looks at
+				if _, marked := stores[1].facts.Get(acl.RevokedKey + twin); marked != heals {
 					t.Errorf("the other token has a revocation of its own: %t", marked)
 				}
 				isCut.Store(false)

@@ -182,8 +182,8 @@ func (s *Store) Revoke(ctx context.Context, kind, id string, mayBeElsewhere bool
 	return receipt, err
 }
 
-// revokeSecret revokes a token, and the others that end with it. Those get their own records, since
-// release 0.5 knows no other revocation.
+// revokeSecret revokes a token, and the others that end with it. Those get their own revocations, since their
+// records must be deleted too, and the revocation of a copy from Consul ends only one accessor.
 func (s *Store) revokeSecret(ctx context.Context, accessor string) error {
 	s.catchUp()
 	now := s.Now()

@@ -17,7 +17,7 @@ import (
 // this node, and the floor of an entry is how many broadcasts are still to be reported as missed.
 // Earlier releases write it without these, and read only the first entry of each member.
 //
-// The latest epoch of another member may have further entries, which release 0.10 skips. Those with runs continue the
+// The latest epoch of another member may have further entries. Those with runs continue the
 // first. If broadcasts are missing, two entries without runs follow: the last number that exists, and the last one
 // whose loss is not to be reported.
 

@@ -94,5 +94,6 @@ func (f *appended) fill() {
 	}
 }
 
-// Close removes the filler, which release 0.10 would report as damage.
+// Close removes the filler, and the rest of a batch that a full disk has refused, which the next start would report as
+// damage.
 func (f *appended) Close() error { return errors.Join(f.file.Truncate(f.end), f.file.Close()) }

@@ -39,10 +39,9 @@ func (Failure) Unwrap() error { return view.ErrHandlerFailed }
 
 // Call is a request of this node.
 type Call struct {
-	request    outgoing.Message
-	deadline   core.Time
-	cancelable bool // the member's release knows [wire.CallCanceled]
-	done       func(answer []byte, err error)
+	request  outgoing.Message
+	deadline core.Time
+	done     func(answer []byte, err error)
 }
 
 // NewCall returns a call that has not started. The payload must not change until done is called, or the call is given up.
@@ -54,14 +53,13 @@ func NewCall(to member.NodeID, topic string, payload []byte, timeout time.Durati
 
 // Start sends the request of a call. The caller must call [Table.Forget] after its timeout.
 func (t *Table) Start(c *Call) {
-	v, known := t.Machine.Lookup(c.request.To)
+	v, _ := t.Machine.Lookup(c.request.To) // the queue refuses a request to an unknown member
 	if t.calls == nil {
 		t.calls = make(map[uint64]*Call)
 	}
 	t.last++
 	t.calls[t.last] = c
 	c.deadline = t.Now().Add(c.request.Call.Timeout)
-	c.cancelable = known && v.Record.Protocol() >= wire.ProtocolCancel
 	c.request.Call.Epoch, c.request.Call.Number = v.Claim.Epoch, t.last
 	c.request.OnEnd = func(err error) {
 		if err != nil {
@@ -84,7 +82,7 @@ func (t *Table) Forget(c *Call) bool {
 
 // Cancel is [Table.Forget] before the deadline of the call. It also tells the member.
 func (t *Table) Cancel(c *Call) {
-	if !t.Forget(c) || !c.cancelable {
+	if !t.Forget(c) {
 		return
 	}
 	to, call := c.request.To, wire.Call{Kind: wire.CallCanceled, Epoch: c.request.Call.Epoch, Number: c.request.Call.Number}

@@ -223,25 +223,17 @@ func TestACancellationStopsTheReply(t *testing.T) {
 	}
 }
 
-func TestOnlyAMemberThatKnowsCancellationsGetsThem(t *testing.T) {
-	for protocol, want := range map[wire.Protocol][]wire.CallKind{
-		wire.ProtocolCancel - 1: {wire.CallRequest},
-		wire.ProtocolCancel:     {wire.CallRequest, wire.CallCanceled},
-	} {
-		r, peer := newRig(t), core.Peer{ID: member.NodeID{3}, Addr: netip.MustParseAddrPort("10.0.0.3:1"), Lane: core.Stream}
-		record := wire.Record{
-			ID: peer.ID, Protocol: protocol, Name: "peer", Addrs: []netip.AddrPort{peer.Addr}, Claim: member.Claim{Epoch: 1, State: member.Alive},
-		}
-		r.Machine.Step(0, &core.Receive{From: peer, Payload: wire.Append(nil, &record)})
-		call := NewCall(peer.ID, "job", nil, time.Minute, nil)
-		r.Start(call)
-		r.Cancel(call)
-		r.requireReplies(t, want...)
+func TestACancellationIsSentUntilTheDeadlineOfItsCall(t *testing.T) {
+	r := newRig(t)
+	call := NewCall(listed, "job", nil, time.Minute, nil)
+	r.Start(call)
+	r.Cancel(call)
+	r.requireReplies(t, wire.CallRequest, wire.CallCanceled)
 
-		r.now = r.now.Add(2 * time.Minute) // nobody has acknowledged the cancellation
-		if r.Flush(); r.Len()+r.Queue.Len() > 0 {
-			t.Errorf("%d entries and %d messages remain", r.Len(), r.Queue.Len())
-		}
+	r.now = r.now.Add(2 * time.Minute) // nobody has acknowledged the cancellation
+	r.Flush()
+	if r.Len()+r.Queue.Len() > 0 {
+		t.Errorf("%d entries and %d messages remain", r.Len(), r.Queue.Len())
 	}
 }
 

@@ -31,17 +31,6 @@ func Environ() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "HEARSAY_") })
 }
 
-// WithoutData returns the flags with which a program runs an agent that has no data directory. Release 0.10 needs none,
-// and would take "off" for the name of a directory.
-func WithoutData(ctx context.Context, program string) []string {
-	cmd := exec.CommandContext(ctx, program, "agent", "--help")
-	help, _ := cmd.Output() // a program that cannot run fails again when the agent starts
-	if strings.Contains(strings.Join(strings.Fields(string(help)), " "), "required except with --dev") {
-		return []string{"--data", "off"}
-	}
-	return nil
-}
-
 // CopyRing gives an agent a secret directory of its own, with the ring.key of another directory.
 func CopyRing(from, to string) error {
 	key, err := os.ReadFile(filepath.Join(from, "ring.key"))

@@ -24,10 +24,10 @@ var released = flag.Bool("released", false, "compile the programs of the last re
 // shown matches the files of programs that users copy: the examples, and the Example functions of public packages.
 var shown = regexp.MustCompile(`^examples/.*\.go$|(^|/)example\w*_test\.go$`)
 
-// isShown reports whether users may copy a Go file of the release. Maelstrom's node drives the core, which is not promised.
+// isShown reports whether users may copy a Go file of the release.
 func isShown(file string) bool {
 	isTestOfExample := strings.HasPrefix(file, "examples/") && strings.HasSuffix(file, "_test.go")
-	return shown.MatchString(file) && !isTestOfExample && !strings.HasPrefix(file, "examples/maelstrom/") && !strings.HasPrefix(file, "test/")
+	return shown.MatchString(file) && !isTestOfExample && !strings.HasPrefix(file, "test/")
 }
 
 func TestProgramsOfTheLastReleaseCompile(t *testing.T) {

@@ -86,7 +86,7 @@ func (a *agent) start() {
 	}
 	path = cmp.Or(a.program, path)
 	// Of two values for a flag, the later one counts.
-	args := slices.Concat([]string{"agent", "--name", a.name, "--network", "local"}, launch.WithoutData(context.Background(), path), a.args)
+	args := slices.Concat([]string{"agent", "--name", a.name, "--network", "local", "--data", "off"}, a.args)
 	cmd := exec.Command(path, args...)
 	if a.host != nil {
 		cmd = a.host.Command(context.Background(), path, args...)

@@ -105,7 +105,7 @@ func newWorld(t testing.TB) *world {
 		for i := range size {
 			host := w.lab.Host(d*size + i)
 			args := []string{"agent", "--name", fmt.Sprint(dc, i), "--datacenter", dc, "--secret", file, "--bind", host.Addr().String() + ":7946"}
-			args = append(args, launch.WithoutData(t.Context(), program)...)
+			args = append(args, "--data", "off")
 			if i > 0 {
 				args = append(args, "--join", w.lab.Host(d*size).Addr().String())
 			}

@@ -271,26 +271,6 @@ func TestClientsThatAlternateBetweenAgentsMissNoChangeAndComeToRest(t *testing.T
 	}
 }
 
-// After a rollback to release 0.8, clients get the gateway's indexes. The upgrade guide says to restart the gateway,
-// which gives all keys the index of that moment. So no client may have an index that is ahead of the clock.
-func TestARestartOfTheGatewayRepairsARollbackAtAnyTime(t *testing.T) {
-	for seed := range uint64(20) {
-		random := rand.New(rand.NewPCG(seed, 0))
-		c := &cluster{t: t, now: birth, tables: []*Table{New(1 << 20), New(1 << 20)}, skews: make([]time.Duration, 2)}
-		client, flags := replica{}, uint64(1)
-		for step := range 100 {
-			flags += random.Uint64N(3) / 2
-			client.take(c.read(step%2, map[string]uint64{"a": flags}, client.index, time.Duration(1+random.Int64N(1e9))))
-			c.now = c.now.Add(time.Millisecond)
-			rolledBack, restarted := client, indexAt(c.now)
-			rolledBack.take(restarted, []api.KVPair{{Key: "a", Flags: flags + 1, ModifyIndex: restarted}})
-			if rolledBack.flags["a"] != flags+1 {
-				t.Fatalf("seed %d, step %d: the client has the index %d, and the restarted gateway %d", seed, step, client.index, restarted)
-			}
-		}
-	}
-}
-
 func TestAClientThatAlternatesLearnsOfAChangedValueInAListOfKeys(t *testing.T) {
 	a, b := New(1<<20), New(1<<20)
 	number := func(table *Table, seen, gateway uint64) uint64 {
@@ -396,7 +376,7 @@ func TestAChangedServiceExceedsRemoteIndexesThatAreAheadOfTheClock(t *testing.T)
 	clock := indexAt(birth)
 	for _, c := range []struct{ gateway, owner uint64 }{{clock + hour, clock}, {clock, clock + hour}, {clock + hour, clock + 2*hour}} {
 		table, now := New(1<<20), birth
-		received := max(c.gateway, c.owner) // from release 0.8
+		received := max(c.gateway, c.owner) // from an earlier run
 		for step := range uint64(6) {
 			now = now.Add(time.Millisecond)
 			gateway, seen := c.gateway+step, uint64(0)

@@ -139,7 +139,7 @@ func (r *Reply) write(now member.Time, it *item) bool {
 		before := r.out.Last().Size()
 		if it.standing {
 			r.swim.AddStanding(now, it.id)
-			if remains := r.node.Remains(r.to.ID, it.id); remains != nil {
+			if remains := r.node.Remains(it.id); remains != nil {
 				r.out.Add(remains)
 			}
 		}

@@ -67,16 +67,12 @@ func (d *Syncer) remainsOf(id member.NodeID) *wire.Remains {
 	return nil
 }
 
-// RemainsFor returns the message that follows the record of a member; nil if there is none, or the peer would not know it.
-func (d *Syncer) RemainsFor(peer, id member.NodeID) wire.Message {
-	r := d.remainsOf(id)
-	if r == nil {
-		return nil
+// Remains returns the message that follows the record of a member; nil if there is none.
+func (d *Syncer) Remains(id member.NodeID) wire.Message {
+	if r := d.remainsOf(id); r != nil {
+		return r
 	}
-	if v, known := d.swim.Lookup(peer); !known || v.Record.Protocol() < wire.ProtocolRemains {
-		return nil
-	}
-	return r
+	return nil
 }
 
 // Remaining returns the value that a member had under a key when it left; nil if none was kept. The value is shared.
