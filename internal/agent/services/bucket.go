@@ -13,10 +13,6 @@ import (
 // stampID is the ID under which the stamp stands among the marks. No check has it.
 const stampID = ""
 
-// stampedStart begins each list of services. The scanner of release 0.10 expects the null. That of 0.11 does not, so
-// the release after 0.11 can leave it out.
-const stampedStart = "[null,"
-
 // hashOf returns the hash of a value of metadata; 0 if there is none.
 func hashOf(value []byte) uint64 {
 	if len(value) == 0 {

@@ -156,7 +156,7 @@ func (o *outbox) encodeRecords(records []*record) []byte {
 	for i, r := range records {
 		texts[i] = o.registry.entries[r.Service.ID].text
 	}
-	return slices.Concat([]byte(stampedStart), bytes.Join(texts, []byte(",")), []byte("]"))
+	return slices.Concat([]byte("["), bytes.Join(texts, []byte(",")), []byte("]"))
 }
 
 // Wrote ends a round. It takes the Writes of an [Output], with their errors.

@@ -95,7 +95,7 @@ func (p *publisher) fits(s *Service, checks map[string]*ownCheck, most int) erro
 	self := p.hosts.self
 	records := self.bucket(bucketOf(s.ID)).shown.records
 	own := len(recordOf(s, checks, p.indexes.present()).encode())
-	size, shrinks := own+len(stampedStart+"]"), false
+	size, shrinks := own+len("[]"), false
 	for _, r := range records {
 		if text := p.registry.entries[r.Service.ID].text; r.Service.ID == s.ID {
 			shrinks = own <= len(text) && len(checks) <= len(r.Checks) // maintenance modes may have filled the bucket further

@@ -55,8 +55,8 @@ func TestTheScannerReadsWhatAgentsWrite(t *testing.T) {
 		if !scans(t, prefix, value) {
 			t.Errorf("%s is left to package json: %s", key, value)
 		}
-		if bare := strings.Replace(string(value), stampedStart, "[", 1); !scans(t, prefix, []byte(bare)) {
-			t.Errorf("%s is left to package json: %s", key, bare)
+		if list, isList := strings.CutPrefix(string(value), "["); isList && !scans(t, prefix, []byte("[null,"+list)) {
+			t.Errorf("%s is left to package json as release 0.11 writes it: [null,%s", key, list)
 		}
 		for i := range value {
 			scans(t, prefix, value[:i])
