@@ -57,6 +57,7 @@ type Cluster struct {
 	mu     sync.Mutex // never held while waiting
 	runs   []*run     // the latest run of each node; nil before the first
 	starts int
+	pauses time.Duration // the length of the last pause
 }
 
 // run is one life of a node and its program.
@@ -96,17 +97,25 @@ func New(t testing.TB, opts Options) *Cluster {
 }
 
 // settle waits until all other goroutines are blocked.
-func (c *Cluster) settle() { c.whileSettled(func() {}) }
-
-func (c *Cluster) whileSettled(f func()) {
+func (c *Cluster) settle() {
 	c.settling <- struct{}{}
 	defer func() { <-c.settling }()
 	synctest.Wait()
-	f()
+}
+
+// pause also waits until all other goroutines are blocked, because virtual time passes only then. Unlike synctest.Wait,
+// it may be used while the test itself waits. Each pause is a nanosecond longer than the last, so that it does not end
+// together with another pause, or with the timers that were set after one.
+func (c *Cluster) pause() {
+	c.mu.Lock()
+	c.pauses++
+	d := c.pauses
+	c.mu.Unlock()
+	time.Sleep(d)
 }
 
 // Await lets time pass until a condition holds. If that takes more than two minutes, it fails the test with a message that
-// names what it has waited for.
+// names what it has waited for. It calls [synctest.Wait], so no other goroutine may do so meanwhile, except through Await.
 func (c *Cluster) Await(what string, holds func() bool) {
 	c.t.Helper()
 	if !bubble.Await(c.settle, holds) {
@@ -201,7 +210,7 @@ func (c *Cluster) Start(i int) *hearsay.Node {
 		c.end(i, last) // its program may have closed it
 	}
 	cfg := c.config(i)
-	port, err := c.network.listen(i)
+	port, err := c.network.listen(i, cfg.Zone)
 	var node *hearsay.Node
 	if err == nil {
 		cfg.Transport = port
@@ -221,7 +230,8 @@ func (c *Cluster) Start(i int) *hearsay.Node {
 			c.opts.Program(ctx, i, node)
 		}
 	}()
-	c.settle()
+	c.pause()  // the test may be in synctest.Wait until then
+	c.settle() // unlike a pause, this tells the race detector that the program has run
 	return node
 }
 
@@ -255,6 +265,7 @@ func (c *Cluster) Stop(i int) (err error) {
 	c.t.Helper()
 	c.check(i)
 	r := c.latest(i)
+	r.port.thaw()
 	c.endProgram(i, r)
 	if r.isRunning() {
 		ctx, cancel := context.WithTimeout(context.Background(), grace)
@@ -275,14 +286,13 @@ func (c *Cluster) Crash(i int) {
 	if !r.isRunning() {
 		return
 	}
+	c.pause()
 	dir, image := c.Dir(i), c.Dir(i)+".crashed"
 	var err error
-	c.whileSettled(func() {
-		if c.opts.Disks {
-			err = bubble.CopyDisk(image, dir)
-		}
-		r.port.kill()
-	})
+	if c.opts.Disks {
+		err = bubble.CopyDisk(image, dir)
+	}
+	r.port.kill()
 	c.end(i, r)
 	if err == nil && c.opts.Disks {
 		err = errors.Join(os.RemoveAll(dir), os.Rename(image, dir))
@@ -290,6 +300,23 @@ func (c *Cluster) Crash(i int) {
 	if err != nil {
 		c.t.Fatalf("hearsaytest: crash of node %d: %v", i, err)
 	}
+}
+
+// Freeze stops a node for some time, as SIGSTOP or the pause of a virtual machine would, and returns at once. The node
+// sends and receives nothing, but its host accepts connections. What arrives meanwhile waits for the node.
+//
+// Go cannot stop goroutines, so the program and its timers keep running. The node itself stops when it next tries to
+// send a datagram. From then on, calls that need it, such as writes and [hearsay.Node.Stats], wait for the end of the freeze.
+//
+// A later call replaces the time that is left, so 0 ends a freeze. So do [Cluster.Stop] and [Cluster.Crash].
+func (c *Cluster) Freeze(i int, d time.Duration) {
+	c.t.Helper()
+	c.check(i)
+	r := c.latest(i)
+	if !r.isRunning() {
+		c.t.Fatalf("hearsaytest: freeze of node %d: it is down", i)
+	}
+	r.port.freezeFor(d)
 }
 
 // Restart is [Cluster.Stop] and then [Cluster.Start], as in a deployment. It returns the error of Stop.
@@ -303,6 +330,7 @@ func (c *Cluster) Restart(i int) error {
 // end closes a node, and waits for its program. It may be called more than once.
 func (c *Cluster) end(i int, r *run) {
 	c.t.Helper()
+	r.port.thaw()
 	if err := errors.Join(r.node.Close(), r.node.Err()); err != nil {
 		c.t.Errorf("hearsaytest: node %d: %v", i, err)
 	}

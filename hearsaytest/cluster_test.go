@@ -200,6 +200,7 @@ func TestMisuseFailsTheTest(t *testing.T) {
 		"it runs":               func(c *hearsaytest.Cluster) { c.Start(0) },
 		"listed twice":          func(c *hearsaytest.Cluster) { c.Partition([]int{0}, []int{0}) },
 		"want 0 to 1":           func(c *hearsaytest.Cluster) { c.SetLoss(5) },
+		"it is down":            func(c *hearsaytest.Cluster) { _ = c.Node(0).Close(); c.Freeze(0, time.Second) },
 		"is negative":           func(c *hearsaytest.Cluster) { c.SetLatency(-1) },
 		"waited 2m0s for never": func(c *hearsaytest.Cluster) { c.Await("never", func() bool { return false }) },
 		"has not returned":      func(c *hearsaytest.Cluster) { _ = c.Stop(0) },

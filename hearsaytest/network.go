@@ -1,9 +1,7 @@
 package hearsaytest
 
 import (
-	"context"
 	"math/rand/v2"
-	"net"
 	"net/netip"
 	"sync"
 	"time"
@@ -32,20 +30,60 @@ func (c *Cluster) Partition(groups ...[]int) {
 	c.network.sides = sides
 }
 
-// Heal ends the partition.
-func (c *Cluster) Heal() { c.Partition() }
+// CutOneWay loses all that one node sends to another, until [Cluster.Heal]. Datagrams and the bytes of open connections
+// still arrive in the other direction. A new connection needs both directions, so neither node can open one.
+// Cuts add to each other and to a partition, and last through restarts.
+func (c *Cluster) CutOneWay(from, to int) {
+	c.t.Helper()
+	c.check(from, to)
+	c.network.mu.Lock()
+	defer c.network.mu.Unlock()
+	c.network.cuts[[2]netip.AddrPort{addrOf(from), addrOf(to)}] = true
+}
+
+// CutLink is [Cluster.CutOneWay] in both directions. The two nodes still reach all others, so they usually go on
+// listing each other as alive.
+func (c *Cluster) CutLink(a, b int) {
+	c.t.Helper()
+	c.CutOneWay(a, b)
+	c.CutOneWay(b, a)
+}
+
+// Heal ends the partition and all cuts.
+func (c *Cluster) Heal() {
+	c.network.mu.Lock()
+	defer c.network.mu.Unlock()
+	c.network.sides = nil
+	clear(c.network.cuts)
+}
 
 // SetLatency changes [Options.Latency] for some nodes, or for the whole network if none are given. Between two nodes,
 // the higher of their values applies.
 func (c *Cluster) SetLatency(latency time.Duration, nodes ...int) {
 	c.t.Helper()
 	c.check(nodes...)
-	if latency < 0 {
-		c.t.Fatalf("hearsaytest: latency %v is negative", latency)
-	}
+	c.checkLatency(latency)
 	c.network.mu.Lock()
 	defer c.network.mu.Unlock()
 	c.network.latency.set(latency, nodes)
+}
+
+// SetZoneLatency sets how long data takes between two zones, in each direction. A node is in the zone that
+// [Options.Config] gave it at its last start. If the latency of [Cluster.SetLatency] is higher, that one applies.
+func (c *Cluster) SetZoneLatency(latency time.Duration, a, b string) {
+	c.t.Helper()
+	c.checkLatency(latency)
+	c.network.mu.Lock()
+	defer c.network.mu.Unlock()
+	c.network.zoneLatency[[2]string{a, b}] = latency
+	c.network.zoneLatency[[2]string{b, a}] = latency
+}
+
+func (c *Cluster) checkLatency(latency time.Duration) {
+	c.t.Helper()
+	if latency < 0 {
+		c.t.Fatalf("hearsaytest: latency %v is negative", latency)
+	}
 }
 
 // SetLoss changes [Options.Loss] in the way of [Cluster.SetLatency].
@@ -64,11 +102,14 @@ func (c *Cluster) SetLoss(share float64, nodes ...int) {
 type network struct {
 	mem *mem.Network
 
-	mu      sync.Mutex
-	random  *rand.Rand
-	sides   map[netip.AddrPort]int // 0 for the nodes that are in no group
-	latency setting[time.Duration]
-	loss    setting[float64]
+	mu          sync.Mutex
+	random      *rand.Rand
+	sides       map[netip.AddrPort]int     // 0 for the nodes that are in no group
+	cuts        map[[2]netip.AddrPort]bool // from, to
+	ports       map[netip.AddrPort]*port   // of the latest runs
+	latency     setting[time.Duration]
+	zoneLatency map[[2]string]time.Duration
+	loss        setting[float64]
 }
 
 // setting is a value for all nodes, with exceptions.
@@ -98,15 +139,25 @@ func (s *setting[T]) between(a, b netip.AddrPort) T { return max(s.at(a), s.at(b
 func addrOf(i int) netip.AddrPort { return bubble.Addr(1 + i) }
 
 func newNetwork(seed uint64) *network {
-	n := &network{random: rand.New(rand.NewPCG(seed, 0))}
-	n.mem = mem.NewNetwork(mem.Options{Latency: n.delay, Lose: n.loses, Cut: n.isCut})
+	const backlog = 4096 // as on Linux
+	n := &network{
+		random:      rand.New(rand.NewPCG(seed, 0)),
+		cuts:        make(map[[2]netip.AddrPort]bool),
+		ports:       make(map[netip.AddrPort]*port),
+		zoneLatency: make(map[[2]string]time.Duration),
+	}
+	n.mem = mem.NewNetwork(mem.Options{Latency: n.delay, Lose: n.loses, Cut: n.isCut, Stall: n.isStalled, Backlog: backlog})
 	return n
 }
 
 func (n *network) delay(from, to netip.AddrPort) time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.latency.between(from, to)
+	latency := n.latency.between(from, to)
+	if a, b := n.ports[from], n.ports[to]; a != nil && b != nil {
+		latency = max(latency, n.zoneLatency[[2]string{a.zone, b.zone}])
+	}
+	return latency
 }
 
 func (n *network) loses(from, to netip.AddrPort, _ []byte) bool {
@@ -118,68 +169,13 @@ func (n *network) loses(from, to netip.AddrPort, _ []byte) bool {
 func (n *network) isCut(from, to netip.AddrPort) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.sides[from] != n.sides[to]
+	return n.sides[from] != n.sides[to] || n.cuts[[2]netip.AddrPort{from, to}]
 }
 
-func (n *network) listen(i int) (*port, error) {
-	t, err := n.mem.Listen(addrOf(i))
-	if err != nil {
-		return nil, err
-	}
-	p := &port{Transport: t}
-	p.alive, p.kill = context.WithCancel(context.Background())
-	return p, nil
-}
-
-// port is the transport of one run of a node. After kill it sends nothing, although a node that closes tries to.
-type port struct {
-	*mem.Transport
-	alive context.Context
-	kill  context.CancelFunc
-}
-
-// Send sends a datagram, unless the port is dead.
-func (p *port) Send(to netip.AddrPort, packet []byte) error {
-	select {
-	case <-p.alive.Done():
-		return nil
-	default:
-		return p.Transport.Send(to, packet)
-	}
-}
-
-// Dial opens a stream that ends with the port.
-func (p *port) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	return p.adopt(p.Transport.Dial(ctx, to))
-}
-
-// Accept waits for a stream that ends with the port.
-func (p *port) Accept() (net.Conn, error) { return p.adopt(p.Transport.Accept()) }
-
-func (p *port) adopt(c net.Conn, err error) (net.Conn, error) {
-	if err != nil {
-		return nil, err
-	}
-	return &conn{c, p.alive, context.AfterFunc(p.alive, func() { _ = c.Close() })}, nil
-}
-
-// conn is a stream that is closed when its port is killed.
-type conn struct {
-	net.Conn
-	alive  context.Context
-	forget func() bool
-}
-
-// Write implements [net.Conn].
-func (c *conn) Write(b []byte) (int, error) {
-	if c.alive.Err() != nil { // it is closed a moment later
-		return 0, net.ErrClosed
-	}
-	return c.Conn.Write(b)
-}
-
-// Close implements [net.Conn].
-func (c *conn) Close() error {
-	c.forget()
-	return c.Conn.Close()
+// isStalled holds up the streams of a frozen node. Its goroutines cannot be stopped, but to its peers, a write that
+// is delivered after the freeze looks like one that was made then.
+func (n *network) isStalled(from, to netip.AddrPort) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.ports[from].isFrozen() || n.ports[to].isFrozen()
 }

@@ -54,8 +54,11 @@ type Options struct {
 	Ignore func(from, to netip.AddrPort) bool
 	// Cut reports whether nothing passes from one address to another, as in a partition: datagrams are lost,
 	// dials get no answer, and open streams stall until the cut ends. If Cut is not nil, streams also behave more
-	// like TCP: their bytes take the time of Latency, and up to 1 MiB may be under way before Write waits.
+	// like TCP: their bytes take the time of Latency, and up to 4 MiB may be under way before Write waits.
 	Cut func(from, to netip.AddrPort) bool
+	// Stall reports whether the bytes of open streams wait as in a cut, although datagrams and dials pass; nil: none do.
+	// It has an effect only if Cut is not nil.
+	Stall func(from, to netip.AddrPort) bool
 	// Queue is how many datagrams may be under way to or waiting at one
 	// transport; 0 means [DefaultQueue]. More are dropped and counted there.
 	Queue int
@@ -141,6 +144,10 @@ func (n *Network) latency(from, to netip.AddrPort) time.Duration {
 
 func (n *Network) isCut(from, to netip.AddrPort) bool {
 	return n.options.Cut != nil && n.options.Cut(from, to)
+}
+
+func (n *Network) isStalled(from, to netip.AddrPort) bool {
+	return n.isCut(from, to) || (n.options.Stall != nil && n.options.Stall(from, to))
 }
 
 // Transport connects one address to a [Network]; see [transport.Transport].

@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// streamBuffer is how many bytes may be under way on a stream before Write waits.
-	streamBuffer = 1 << 20
+	// streamBuffer is how many bytes may be under way on a stream before Write waits. It is the largest send
+	// buffer of TCP on Linux.
+	streamBuffer = 4 << 20
 	// cutRetry is how often a stream that is cut tries again. It is the shortest retransmission timeout of TCP on Linux.
 	cutRetry = 200 * time.Millisecond
 )
@@ -88,7 +89,7 @@ func (f *flow) arrival() time.Time { return time.Now().Add(f.network.latency(f.f
 // Read implements [net.Conn].
 func (s *stream) Read(into []byte) (int, error) {
 	for f := s.in; ; {
-		isCut := f.network.isCut(f.from, f.to)
+		isCut := f.network.isStalled(f.from, f.to)
 		f.mu.Lock()
 		switch {
 		case f.readerClosed:
@@ -130,7 +131,8 @@ func (f *flow) take(into []byte) (int, error) {
 // Write implements [net.Conn].
 func (s *stream) Write(b []byte) (int, error) {
 	for f := s.out; ; {
-		due, isCut := f.arrival(), f.network.isCut(f.from, f.to)
+		due := f.arrival()
+		isCut := f.network.isStalled(f.from, f.to) || f.network.isStalled(f.to, f.from) // so no reset comes back
 		f.mu.Lock()
 		switch {
 		case f.writerClosed:
