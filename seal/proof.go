@@ -90,12 +90,15 @@ func (p *proof) check(ring *Ring, role string, channel []byte) Reason {
 // helloMagic begins an insecure stream; its last digit is the format.
 const helloMagic = "hsy1"
 
+// helloProgram takes its place where a secure stream has alpnProgram.
+const helloProgram = "hsc1"
+
 // helloSize and the layout of a hello: 4 magic | 16 cluster id | 16 node id.
 const helloSize = len(helloMagic) + clusterIDSize + member.NodeIDSize
 
-func (s *Streams) sendHello(conn net.Conn) error {
+func (s *Streams) sendHello(conn net.Conn, magic string) error {
 	id, cluster := s.identity.ID(), s.ring.Load().cluster
-	text := append(make([]byte, 0, helloSize), helloMagic...)
+	text := append(make([]byte, 0, helloSize), magic...)
 	text = append(text, cluster[:]...)
 	text = append(text, id[:]...)
 	_, err := conn.Write(text)
@@ -108,7 +111,8 @@ func (s *Streams) readHello(conn net.Conn) (*Conn, error) {
 	if _, err := io.ReadFull(conn, text[:len(helloMagic)]); err != nil {
 		return nil, err
 	}
-	if string(text[:len(helloMagic)]) != helloMagic {
+	magic := string(text[:len(helloMagic)])
+	if magic != helloMagic && magic != helloProgram {
 		return nil, BadMagic
 	}
 	if _, err := io.ReadFull(conn, text[len(helloMagic):]); err != nil {
@@ -121,7 +125,7 @@ func (s *Streams) readHello(conn net.Conn) (*Conn, error) {
 	if peer.IsZero() {
 		return nil, Malformed
 	}
-	return &Conn{Conn: conn, peer: peer}, nil
+	return &Conn{Conn: conn, peer: peer, forProgram: magic == helloProgram}, nil
 }
 
 // commonKeys remembers which ring key to use in the proof for nodes that lack our primary key.

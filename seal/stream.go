@@ -27,6 +27,9 @@ const HandshakeTimeout = 5 * time.Second
 // mistake (RFC 7301).
 const alpn = "hearsay/1"
 
+// alpnProgram marks a stream that carries a program's own bytes in place of gossip.
+const alpnProgram = "hearsay-conn/1"
+
 // certificateMax bounds a peer's certificate. Ours has about 200 bytes.
 const certificateMax = 1024
 
@@ -52,6 +55,7 @@ type Streams struct {
 	refuse   func(member.NodeID, KeyID) bool
 	ring     atomic.Pointer[Ring]
 	client   *tls.Config
+	program  *tls.Config // client, for [Streams.ProgramClient]
 	server   *tls.Config
 	common   *commonKeys
 	lacked   atomic.Pointer[denial] // the last that has named a key which the ring lacks
@@ -62,9 +66,13 @@ type Streams struct {
 // Conn is a proven stream.
 type Conn struct {
 	net.Conn
-	peer member.NodeID
-	key  *KeyID // nil on an insecure stream
+	peer       member.NodeID
+	key        *KeyID // nil on an insecure stream
+	forProgram bool
 }
+
+// ForProgram reports whether the stream was opened by [Streams.ProgramClient].
+func (c *Conn) ForProgram() bool { return c.forProgram }
 
 // Key returns the ring key that the peer has proven, or false on an insecure stream. The owner of the
 // stream must stop using it when that key is removed from the ring.
@@ -116,7 +124,9 @@ func NewStreams(cfg StreamConfig) (*Streams, error) {
 	}
 	s.server = s.client.Clone()
 	s.server.ClientAuth = tls.RequireAnyClientCert
-	s.server.NextProtos = []string{alpn, alpnKeys}
+	s.server.NextProtos = []string{alpn, alpnKeys, alpnProgram}
+	s.program = s.client.Clone()
+	s.program.NextProtos = []string{alpnProgram}
 	return s, nil
 }
 
@@ -174,7 +184,7 @@ func checkNode(state tls.ConnectionState) error {
 	if len(certs) != 1 || len(certs[0].Raw) > certificateMax || certs[0].PublicKeyAlgorithm != x509.Ed25519 {
 		return errNotNode
 	}
-	if p := state.NegotiatedProtocol; p != alpn && p != alpnKeys {
+	if p := state.NegotiatedProtocol; p != alpn && p != alpnKeys && p != alpnProgram {
 		return errNotNode
 	}
 	return nil
@@ -186,8 +196,19 @@ func checkNode(state tls.ConnectionState) error {
 // error, and belongs to the returned stream otherwise. It takes
 // [HandshakeTimeout] at most, less if the context ends.
 func (s *Streams) Client(ctx context.Context, conn net.Conn, want member.NodeID) (*Conn, error) {
+	return s.open(ctx, conn, want, s.client, helloMagic)
+}
+
+// ProgramClient is [Streams.Client] for a stream that carries a program's own bytes in place of gossip.
+// The server learns that from [Conn.ForProgram].
+func (s *Streams) ProgramClient(ctx context.Context, conn net.Conn, want member.NodeID) (*Conn, error) {
+	return s.open(ctx, conn, want, s.program, helloProgram)
+}
+
+// open runs the client's side with a TLS configuration, or with the magic of a hello if streams are insecure.
+func (s *Streams) open(ctx context.Context, conn net.Conn, want member.NodeID, cfg *tls.Config, magic string) (*Conn, error) {
 	return s.handshake(ctx, conn, func() (*Conn, error) {
-		proven, err := s.call(conn)
+		proven, err := s.call(conn, cfg, magic)
 		if err != nil {
 			return nil, err
 		}
@@ -251,14 +272,14 @@ func reasoned(err error) error {
 
 // call is the client's side. The client speaks first in each step, so a server shows a
 // stranger nothing but its certificate.
-func (s *Streams) call(conn net.Conn) (*Conn, error) {
+func (s *Streams) call(conn net.Conn, cfg *tls.Config, magic string) (*Conn, error) {
 	if s.insecure {
-		if err := s.sendHello(conn); err != nil {
+		if err := s.sendHello(conn, magic); err != nil {
 			return nil, err
 		}
 		return s.readHello(conn)
 	}
-	secure := tls.Client(conn, s.client)
+	secure := tls.Client(conn, cfg)
 	channel, peer, err := establish(secure)
 	if err != nil {
 		return nil, err
@@ -281,7 +302,7 @@ func (s *Streams) call(conn net.Conn) (*Conn, error) {
 	if s.refuse(peer, theirs.key()) {
 		return nil, fmt.Errorf("%w: this node refuses %s", Expelled, peer.Short())
 	}
-	return &Conn{Conn: secure, peer: peer, key: new(theirs.key())}, nil
+	return provenBy(secure, peer, theirs.key()), nil
 }
 
 // refused returns why a node did not accept our proof. If it named another key that we have, the next
@@ -307,14 +328,18 @@ func (s *Streams) answer(conn net.Conn) (*Conn, error) {
 		if r, _ := ReasonOf(err); err != nil && r != WrongCluster {
 			return nil, err
 		}
-		return proven, errors.Join(err, s.sendHello(conn))
+		magic := helloMagic
+		if err == nil && proven.forProgram {
+			magic = helloProgram
+		}
+		return proven, errors.Join(err, s.sendHello(conn, magic))
 	}
 	secure := tls.Server(conn, s.server)
 	channel, peer, err := establish(secure)
 	if err != nil {
 		return nil, err
 	}
-	if secure.ConnectionState().NegotiatedProtocol != alpn {
+	if secure.ConnectionState().NegotiatedProtocol == alpnKeys {
 		return nil, s.takeKeys(secure, channel, peer)
 	}
 	ring := s.ring.Load()
@@ -340,7 +365,11 @@ func (s *Streams) answer(conn net.Conn) (*Conn, error) {
 	if _, err := secure.Write(text); err != nil || refused != nil {
 		return nil, errors.Join(refused, err)
 	}
-	return &Conn{Conn: secure, peer: peer, key: new(theirs.key())}, nil
+	return provenBy(secure, peer, theirs.key()), nil
+}
+
+func provenBy(secure *tls.Conn, peer member.NodeID, key KeyID) *Conn {
+	return &Conn{Conn: secure, peer: peer, key: &key, forProgram: secure.ConnectionState().NegotiatedProtocol == alpnProgram}
 }
 
 // channelSize is the length of a channel's exported secret: a whole SHA-256.

@@ -8,7 +8,9 @@ type Protocol uint8
 
 const (
 	// ProtocolVersion is the version that this code speaks.
-	ProtocolVersion Protocol = 9
+	ProtocolVersion Protocol = 10
+	// ProtocolConnections is the first version that accepts the connections of programs.
+	ProtocolConnections Protocol = 10
 	// ProtocolOldest is the oldest version that a live member may speak.
 	ProtocolOldest Protocol = 9
 	// ReleaseOldest is the first release that speaks [ProtocolOldest].

@@ -7,7 +7,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/node/advertise"
 	"github.com/hearsay-gossip/hearsay/internal/node/misplaced"
-	"github.com/hearsay-gossip/hearsay/internal/node/streams"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -18,7 +17,7 @@ type place struct {
 	*protocol
 	joins     *joins
 	misplaced *misplaced.Watch
-	streams   *streams.Pool
+	abandon   func(netip.Addr) // closes all streams from an address
 
 	rule  advertise.Rule
 	addr  netip.AddrPort
@@ -64,7 +63,7 @@ func (p *place) found(addr netip.AddrPort, leads bool) {
 	}
 	p.log.Info("address of this node changed", "from", p.addr, "to", addr)
 	p.joins.moved(p.addr, addr)
-	p.streams.Abandon(p.addr.Addr())
+	p.abandon(p.addr.Addr())
 	p.addr, p.leads = addr, true
 	p.misplaced.Moved()
 	p.Step(&core.Addresses{Addrs: []netip.AddrPort{addr}})

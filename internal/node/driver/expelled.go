@@ -73,6 +73,7 @@ func expelledIn(ctx context.Context) []member.NodeID {
 func (d *Driver) SetExpelled(ids []member.NodeID) {
 	d.expelled.set(ids)
 	d.streams.CloseRefused()
+	d.Connections.CloseRefused()
 }
 
 // TakeKeyProofs returns the keys that refused nodes have proven since the last call.

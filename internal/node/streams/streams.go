@@ -18,6 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/base/errno"
 	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 	"github.com/hearsay-gossip/hearsay/internal/frontend/reuse"
+	"github.com/hearsay-gossip/hearsay/internal/node/connections"
 	"github.com/hearsay-gossip/hearsay/internal/node/drops"
 	"github.com/hearsay-gossip/hearsay/internal/transport/mss"
 	"github.com/hearsay-gossip/hearsay/internal/wire"
@@ -102,6 +103,8 @@ type Config struct {
 	Progress func(member.NodeID, netip.AddrPort)
 	// Refuse is that of Proof; see [Pool.CloseRefused]. It may be nil.
 	Refuse func(member.NodeID, seal.KeyID) bool
+	// Connection takes over an accepted stream that is for the program. It must not wait.
+	Connection func(*seal.Conn, *connections.Socket)
 
 	Context context.Context // ends when the node stops
 	Running *sync.WaitGroup // of the goroutines of the node
@@ -350,7 +353,8 @@ func (s *Pool) serve(raw net.Conn) {
 	}()
 	from := addrPort(raw.RemoteAddr())
 	l := &link{pool: s, addr: from, idleAfter: idleAccepted}
-	watched, began := &watchedConn{Conn: raw, link: l}, time.Now()
+	socket := connections.NewSocket(raw)
+	watched, began := &watchedConn{Conn: socket, link: l}, time.Now()
 	conn, err := s.cfg.Proof.Server(s.cfg.Context, watched)
 	if errors.Is(err, seal.StreamClosed) && !watched.any {
 		return // a member has knocked, or a load balancer has checked the port
@@ -361,6 +365,10 @@ func (s *Pool) serve(raw net.Conn) {
 	if err != nil {
 		s.cfg.Drops.Refused(from, err)
 		s.logFailure(from, err)
+		return
+	}
+	if conn.ForProgram() {
+		s.cfg.Connection(conn, socket)
 		return
 	}
 	if conn.Peer() == s.cfg.ID || !l.open(conn, raw, began) {
