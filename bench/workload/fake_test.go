@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
-	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
 )
 
 // fake is a cluster without nodes: its function fields decide what happens to
@@ -16,18 +15,15 @@ type fake struct {
 	startErr   error
 	closeErr   error
 
-	fate    func(message int) (copies, misses int) // copies each node gets; the last misses nodes get none; nil: 1, 0
-	accept  func(message int) error                // nil: everything
-	held    time.Duration                          // how long Publish takes
-	service time.Duration                          // how long the one queue takes for a message; 0: no queue
-	spoil   bool                                   // change the last byte on the way
+	fate   func(message int) (copies, misses int) // copies each node gets; the last misses nodes get none; nil: 1, 0
+	accept func(message int) error                // nil: everything
+	spoil  bool                                   // change the last byte on the way
 
 	nodes     int
 	deliver   func(node int, payload []byte)
 	start     time.Time
 	closed    int
-	published []time.Duration // after Start
-	free      time.Time       // when the queue has handled all earlier messages
+	published int
 
 	mu     sync.Mutex
 	copies uint64
@@ -46,12 +42,9 @@ func (f *fake) Start(_ context.Context, nodes int) error {
 
 func (f *fake) Full() bool { return time.Since(f.start) >= f.readyAfter }
 
-func (f *fake) Publish(ctx context.Context, node int, payload []byte) error {
-	index := len(f.published)
-	f.published = append(f.published, time.Since(f.start))
-	if err := harness.Sleep(ctx, f.held); err != nil {
-		return err
-	}
+func (f *fake) Publish(_ context.Context, node int, payload []byte) error {
+	index := f.published
+	f.published++
 	if f.accept != nil {
 		if err := f.accept(index); err != nil {
 			return err
@@ -65,10 +58,9 @@ func (f *fake) Publish(ctx context.Context, node int, payload []byte) error {
 	if f.spoil {
 		payload[len(payload)-1] ^= 1
 	}
-	queued := f.queue()
 	f.deliver(node, payload) // its own
 	for rank := 1; rank < f.nodes-misses; rank++ {
-		delay := queued + time.Duration(rank)*time.Millisecond
+		delay := time.Duration(rank) * time.Millisecond
 		to := (node + rank) % f.nodes
 		time.AfterFunc(delay, func() {
 			for range copies {
@@ -80,16 +72,6 @@ func (f *fake) Publish(ctx context.Context, node int, payload []byte) error {
 		})
 	}
 	return nil
-}
-
-// queue returns how long the current message waits for those before it.
-func (f *fake) queue() time.Duration {
-	now := time.Now()
-	if f.free.Before(now) {
-		f.free = now
-	}
-	f.free = f.free.Add(f.service)
-	return f.free.Sub(now)
 }
 
 func (f *fake) Traffic() benchcluster.Traffic {

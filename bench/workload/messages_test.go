@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,11 +27,7 @@ func measure(t *testing.T, c *fake, limit time.Duration, do work) (f harness.Fig
 	return f, err
 }
 
-var (
-	single = (&latency{broadcasts: 4, idle: 2 * time.Second, drain: time.Second}).run
-	steps  = (&rate{rates: []int{100, 300, 1000}, hold: 2 * time.Second}).run
-	many   = loss{rate: 100, span: time.Second / 2}.run
-)
+var single = (&latency{broadcasts: 4, idle: 2 * time.Second, drain: time.Second}).run
 
 // missing lets the last nodes miss each nth message.
 func missing(nodes, nth int) func(int) (int, int) {
@@ -68,14 +63,9 @@ func TestFigures(t *testing.T) {
 		"a missed node counts with the timeout": {
 			&fake{fate: missing(2, 1)}, single, figures{"to 50 % of the nodes": 5, "to 100 % of the nodes": 10_000, "missed by some node": 4},
 		},
-		"a refusal has no latency":            {&fake{accept: refusing(1)}, single, figures{"to 100 % of the nodes": 10, "broadcasts": 3, "refused": 1}},
-		"a spoiled payload is no delivery":    {&fake{spoil: true}, single, figures{"missed by some node": 4, "corrupt deliveries": 44}},
-		"rates rise until the queue grows":    {&fake{service: 2 * time.Millisecond}, steps, figures{"all arrives": 300, "keeps up": 300, "at 100/s: p99": 12}},
-		"a step that loses is kept":           {&fake{fate: missing(1, 700)}, steps, figures{"all arrives": 100, "keeps up": 1000}},
-		"a refusal ends the steps":            {&fake{accept: refusing(600)}, steps, figures{"keeps up": 100}},
-		"a publisher that waits falls behind": {&fake{held: 4 * time.Millisecond}, steps, figures{"keeps up": 100}},
-		"loss counts what is missed":          {&fake{fate: missing(2, 10)}, many, figures{"broadcasts": 50, "missed by some node": 5, "p99": 10_000}},
-		"a cluster may not form":              {&fake{readyAfter: time.Hour}, single, figures{"clusters that did not form": 1}},
+		"a refusal has no latency":         {&fake{accept: refusing(1)}, single, figures{"to 100 % of the nodes": 10, "broadcasts": 3, "refused": 1}},
+		"a spoiled payload is no delivery": {&fake{spoil: true}, single, figures{"missed by some node": 4, "corrupt deliveries": 44}},
+		"a cluster may not form":           {&fake{readyAfter: time.Hour}, single, figures{"clusters that did not form": 1}},
 	} {
 		f, err := measure(t, c.fake, time.Hour, c.do)
 		for figure, want := range c.want {
@@ -83,14 +73,6 @@ func TestFigures(t *testing.T) {
 				t.Errorf("%s: %s is %v, want %v; %v", name, figure, got, want, err)
 			}
 		}
-	}
-}
-
-func TestMessagesAreDueAtEqualDistances(t *testing.T) {
-	c := &fake{}
-	_, err := measure(t, c, time.Hour, (&rate{rates: []int{250}, hold: 12 * time.Millisecond}).run)
-	if want := []time.Duration{0, 4 * time.Millisecond, 8 * time.Millisecond}; err != nil || !slices.Equal(c.published, want) {
-		t.Errorf("published at %v, want %v; %v", c.published, want, err)
 	}
 }
 
@@ -102,9 +84,7 @@ func TestErrorsOfStartAndCloseAreReturned(t *testing.T) {
 }
 
 func TestAnInterruptedMeasurementIsAnError(t *testing.T) {
-	for i, do := range []work{single, steps, many} {
-		if _, err := measure(t, &fake{}, 123*time.Millisecond, do); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("workload %d: %v", i, err)
-		}
+	if _, err := measure(t, &fake{}, 123*time.Millisecond, single); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("error %v, want the end of the context", err)
 	}
 }

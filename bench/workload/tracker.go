@@ -15,11 +15,9 @@ type tracker struct {
 	messages    []message
 	arrived     []atomic.Int64 // [message*nodes+node]: nanoseconds after began, at least 1; 0: not yet
 
-	wake      chan struct{}
-	open      atomic.Int64 // messages that some node still lacks
-	delivered atomic.Int64 // first deliveries, at all nodes
-	repeated  atomic.Int64 // deliveries of what the node had been given before
-	corrupt   atomic.Int64 // deliveries of what nobody sent
+	wake     chan struct{}
+	repeated atomic.Int64 // deliveries of what the node had been given before
+	corrupt  atomic.Int64 // deliveries of what nobody sent
 }
 
 // message is one broadcast of a phase.
@@ -51,16 +49,13 @@ func (t *tracker) publish(index, origin int, due time.Duration) []byte {
 	m.origin, m.due = origin, due
 	m.left.Store(int32(t.nodes - 1))
 	m.published.Store(true)
-	t.open.Add(1)
 	return newPayload(t.first+uint64(index), t.size)
 }
 
 // refuse expects a published message no longer: it was not accepted.
 func (t *tracker) refuse(index int) {
 	t.messages[index].refused = true
-	if t.messages[index].left.Swap(0) > 0 {
-		t.open.Add(-1)
-	}
+	t.messages[index].left.Store(0)
 }
 
 // deliver notes that a node got a payload. That of an earlier phase, and that
@@ -84,9 +79,7 @@ func (t *tracker) deliver(node int, payload []byte) {
 		t.repeated.Add(1)
 		return
 	}
-	t.delivered.Add(1)
 	if m.left.Add(-1) == 0 {
-		t.open.Add(-1)
 		select {
 		case t.wake <- struct{}{}:
 		default: // a wake-up is pending already
@@ -114,9 +107,6 @@ func (t *tracker) await(ctx context.Context, timeout time.Duration, done func() 
 // everywhere reports whether every node has a message.
 func (t *tracker) everywhere(index int) bool { return t.messages[index].left.Load() <= 0 }
 
-// allEverywhere reports whether every node has every published message.
-func (t *tracker) allEverywhere() bool { return t.open.Load() == 0 }
-
 // latencies returns how long after it was due a message reached each node that
 // got it.
 func (t *tracker) latencies(index int) []time.Duration {
@@ -128,19 +118,6 @@ func (t *tracker) latencies(index int) []time.Duration {
 		}
 	}
 	return found
-}
-
-// allLatencies returns the latencies of all accepted messages,
-// and how many there would be if every node had got all of them.
-func (t *tracker) allLatencies() (found []time.Duration, expected int) {
-	found = make([]time.Duration, 0, t.delivered.Load())
-	for i := range t.messages {
-		if t.messages[i].accepted() {
-			found = append(found, t.latencies(i)...)
-			expected += t.nodes - 1
-		}
-	}
-	return found, expected
 }
 
 // outcome counts how the messages have ended so far.

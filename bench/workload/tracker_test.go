@@ -23,20 +23,20 @@ func TestOnlyTheFirstOfManyDeliveriesCounts(t *testing.T) {
 			})
 		}
 	}
-	if !tr.await(t.Context(), time.Minute, tr.allEverywhere) {
-		t.Fatal("the messages did not reach all nodes")
+	for i := range messages {
+		if !tr.await(t.Context(), time.Minute, func() bool { return tr.everywhere(i) }) {
+			t.Fatalf("message %d did not reach all nodes", i)
+		}
 	}
 	all.Wait()
 	want := outcome{Broadcasts: messages, Repeated: messages * (nodes - 1) * (copies - 1)}
 	if got := tr.outcome(); got != want {
 		t.Errorf("outcome %+v, want %+v", got, want)
 	}
-	if got := tr.delivered.Load(); got != messages*(nodes-1) {
-		t.Errorf("%d delivered, want %d", got, messages*(nodes-1))
-	}
-	found, expected := tr.allLatencies()
-	if len(found) != expected || expected != messages*(nodes-1) {
-		t.Errorf("%d of %d latencies, want all %d", len(found), expected, messages*(nodes-1))
+	for i := range messages {
+		if got := len(tr.latencies(i)); got != nodes-1 {
+			t.Errorf("message %d has %d latencies, want %d", i, got, nodes-1)
+		}
 	}
 }
 
@@ -59,11 +59,11 @@ func TestARefusedMessageIsNotWaitedFor(t *testing.T) {
 	tr := newTracker(3, 64, 1, 0)
 	payload := tr.publish(0, 0, 0)
 	tr.refuse(0)
-	if !tr.allEverywhere() {
+	if !tr.everywhere(0) {
 		t.Error("the tracker waits for a refused message")
 	}
 	tr.deliver(1, payload) // the refused message was sent anyway
-	if !tr.allEverywhere() {
+	if !tr.everywhere(0) {
 		t.Error("the tracker waits for a refused message that was delivered")
 	}
 	if got, want := tr.outcome(), (outcome{Refused: 1}); got != want {
