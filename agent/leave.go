@@ -12,7 +12,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/door"
-	"github.com/hearsay-gossip/hearsay/internal/frontend/settle"
 )
 
 // sayGoodbye leaves for a stop. It fails only if data is lost: that on the disk is sent after the next start.
@@ -41,7 +40,7 @@ func (a *Agent) awaitOtherDisk(ctx context.Context) error {
 	if a.cfg.DataDir == "" || !a.hasPeers() || a.node.Stats().Shared.Bytes == 0 {
 		return nil
 	}
-	probe := records.Expect(records.Leaves.Facts(a.node), settle.Goal{})
+	probe := records.Expect(records.Leaves.Facts(a.node), records.Goal{})
 	_, _ = probe.Facts.Put(ctx, a.node.Self().ID.String(), "") // in a full store, the wait is for the earlier writes
 	result, _, _ := probe.Wait(ctx, nil)                       // the error says only that no disk has it
 	own := 1

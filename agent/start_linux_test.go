@@ -91,7 +91,7 @@ func TestRunReportsAFullDiskAfterALeave(t *testing.T) {
 	cfg.DataDir = filepath.Join(dir, "data")
 	err := Run(t.Context(), cfg, func(a *Agent) {
 		_ = os.WriteFile(filepath.Join(dir, "filler"), make([]byte, 2<<20), 0o600) // it does not fit
-		_, err := a.node.Facts("").Put(t.Context(), "unsaved", string(make([]byte, 256<<10)))
+		_, err := a.node.Facts("").On(hearsay.Terms{NoSync: true}).Put(t.Context(), "unsaved", string(make([]byte, 256<<10)))
 		must(t, err)
 		_, err = clientOf(t, a).Leave(t.Context())
 		must(t, err)

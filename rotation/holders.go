@@ -67,11 +67,7 @@ func barredAtStart(remembered []byte, ring *seal.Ring) nodeSet {
 
 // bar makes the node refuse the barred nodes, and notes the keys that these have proven.
 func (k *Keyring) bar() {
-	if ids := k.machine.barred(); k.barred == nil || !slices.Equal(ids, *k.barred) {
-		k.barred = &ids
-		door.Inside.SetExpelled(k.node, ids)
-	}
-	for _, p := range door.Inside.TakeKeyProofs(k.node) {
+	for _, p := range door.Inside.SetExpelled(k.node, k.machine.barred()) {
 		k.machine.noteHolder(p.Node, p.Key)
 	}
 }

@@ -8,8 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/core"
-	"github.com/hearsay-gossip/hearsay/internal/core/copies"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/kv"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -103,28 +102,11 @@ func (n *Node) WaitReplicated(ctx context.Context, dot Dot, members int) error {
 	if dot == (Dot{}) {
 		return nil
 	}
-	err := n.replicate(ctx, dot, members)
+	err := kv.WaitReplicated(ctx, replica{n}, wireDot(dot), max(members, 0))
 	if err != nil {
 		return fmt.Errorf("wait for write %s: %w", dot, err)
 	}
 	return nil
-}
-
-func (n *Node) replicate(ctx context.Context, dot Dot, members int) (outcome error) {
-	if err := n.usable(); err != nil {
-		return err
-	}
-	done := false
-	wait := &core.Replicate{Dot: wireDot(dot), Members: max(members, 0)}
-	wait.Then = func() { outcome, done = (*copies.Wait)(wait).Err(), true }
-	n.lab.cluster.Step(n.index, wait)
-	if err := n.wait(ctx, func() bool { return done }); err != nil {
-		if n.usable() == nil {
-			n.lab.cluster.Step(n.index, &core.Abandon{Wait: wait})
-		}
-		return err
-	}
-	return outcome
 }
 
 // wait lets time pass until a condition holds.

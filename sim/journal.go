@@ -56,22 +56,25 @@ func (n *node) saveInBackground() {
 	})
 }
 
-// SaveWrites ends a write that waits for the disk.
-func (r replica) SaveWrites(ctx context.Context) error {
+// Save implements [kv.Replica].
+func (r replica) Save(ctx context.Context) (saved bool, err error) {
 	c := r.lab.cluster
+	if !c.opts.KeepDisk {
+		return false, nil
+	}
 	host := c.nodes[r.index]
 	j := host.journal
 	if host.hung && j.stuckSince == 0 {
 		j.stuckSince = c.now
 		r.lab.After(saveLimit, func() {}) // so that the wait looks at the time then
 	}
-	err := r.wait(ctx, func() bool { return !r.closed && (!host.hung || c.now.Sub(j.stuckSince) >= saveLimit) })
+	err = r.wait(ctx, func() bool { return !r.closed && (!host.hung || c.now.Sub(j.stuckSince) >= saveLimit) })
 	switch {
 	case err != nil && !errors.Is(err, ErrWouldWait):
-		return err
+		return false, err
 	case host.hung:
-		return errDiskHangs
+		return false, errDiskHangs
 	}
 	host.flush()
-	return nil
+	return true, nil
 }

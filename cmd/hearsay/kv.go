@@ -13,7 +13,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/command/cmdline"
-	"github.com/hearsay-gossip/hearsay/internal/frontend/settle"
 )
 
 type kvCmd struct {
@@ -76,11 +75,11 @@ type copies struct {
 
 // terms returns the copies to wait for, with a limit that ends before --timeout.
 func (c *copies) terms(timeout time.Duration) (client.Terms, error) {
-	n, err := records.ParseCopies(c.Copies)
-	if err != nil || n == settle.None {
+	terms, err := records.ParseCopies(c.Copies)
+	if err != nil || terms.NoSync {
 		return client.Terms{}, usagef("--copies %s: want a number above 0, or all", c.Copies)
 	}
-	return client.Terms{Copies: n, Wait: timeout * 9 / 10}, nil
+	return client.Terms{Copies: terms.Copies, Wait: timeout * 9 / 10}, nil
 }
 
 type kvPutCmd struct {

@@ -18,6 +18,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/disk/datadir"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/kv"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/typed"
 )
@@ -183,7 +184,7 @@ func agentsNode(t *testing.T, path string) (*Node, *datadir.Dir) {
 	cfg := alone(func(c *Config) { c.Identity = identity(1) })
 	dir, err := datadir.Open(path, snapshot.Identity{Cluster: cfg.Ring.Cluster(), Node: cfg.Identity.ID()}, cfg.Logger)
 	mustSucceed(t, err)
-	n, err := door.Inside.Start(t.Context(), cfg, dir)
+	n, err := door.Inside.Start(t.Context(), cfg, door.StartOptions{Dir: dir})
 	mustSucceed(t, err)
 	t.Cleanup(func() { _ = n.Close() })
 	return n, dir
@@ -242,15 +243,15 @@ func TestOnlyTheAgentsOwnWritesSkipTheDiskOfItsNode(t *testing.T) {
 		t.Skip("a folder with open files cannot be renamed")
 	}
 	mustSucceed(t, os.Rename(filepath.Join(path, "facts"), filepath.Join(path, "gone")))
-	mustSucceed(t, errorOf(n.Facts("").Put(t.Context(), "k", "v")))
-	if _, err := door.Inside.ForApplication(n).Facts("").Put(t.Context(), "k", "v"); !errors.Is(err, ErrUnsaved) {
+	mustSucceed(t, errorOf(door.Inside.With(n.Facts(""), kv.Options{Unsaved: true}).Put(t.Context(), "k", "v")))
+	if _, err := n.Facts("").Put(t.Context(), "k", "v"); !errors.Is(err, ErrUnsaved) {
 		t.Errorf("the write of the application returns %v", err)
 	}
 }
 
 func TestTheWritesOfOneCallShareASync(t *testing.T) {
 	n, dir := agentsNode(t, t.TempDir())
-	f, writes := door.Inside.ForApplication(n).Facts(""), make([]FactWrite, 2000)
+	f, writes := n.Facts(""), make([]FactWrite, 2000)
 	for i := range writes {
 		writes[i].Key = fmt.Sprint(i)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/kv"
 )
 
 const (
@@ -26,13 +27,13 @@ func MayBeCutOff(ctx context.Context, facts hearsay.Facts) bool {
 // Follow carries out the stored deletions of prefixes again and again, until the node is no longer cut off. It returns
 // when ctx or the node ends.
 func Follow(ctx context.Context, node Node) {
-	stored := records.Deletions.Facts(node)
+	stored := door.Inside.With(records.Deletions.Facts(node), kv.Options{Awaited: keysOf(node)})
 	for more := true; more; {
 		now := stored.Snapshot()
 		if repeat(ctx, node, now) {
 			more = sleep.For(ctx, repeatEvery)
 		} else {
-			_, more = door.Inside.NextBelow(ctx, stored, now, keysOf(node))
+			_, more = stored.Next(ctx, now)
 		}
 	}
 }
@@ -47,9 +48,10 @@ func repeat(ctx context.Context, node Node, now hearsay.FactSnapshot) (found boo
 		}
 		found = true
 		isLast := stored.Now().Sub(record.Time) >= noticeTime && !MayBeCutOff(ctx, stored)
-		_, err = door.Inside.DeleteOlder(ctx, node.Facts(""), d.userKeys(node, record.Time), record.Time)
-		if err == nil && isLast { // that spares the record of a later request
-			_, _ = door.Inside.DeleteOlder(ctx, stored, []string{record.Key}, record.Time.Add(time.Millisecond)) // or else the next time
+		_, err = d.deleteUserKeys(ctx, node, record.Time)
+		if err == nil && isLast {
+			done := door.Inside.With(stored, kv.Options{Before: record.Time.Add(time.Millisecond)}) // spares the record of a later request
+			_, _ = done.DeleteBelow(ctx, record.Key)                                                // or else the next time
 		}
 	}
 	return found

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/door"
-	"github.com/hearsay-gossip/hearsay/internal/frontend/settle"
 )
 
 // timed makes a request, "METHOD PATH". It returns the answer, its warnings, and how long it took.
@@ -83,28 +83,28 @@ func TestOnlyTheFirstWriteWaitsForASilentMemberAndEachNamesIt(t *testing.T) {
 func TestTheSettingAndCopiesChooseTheWait(t *testing.T) {
 	const short = 100 * time.Millisecond
 	for _, c := range []struct {
-		setting int
+		setting string
 		query   string
 		status  int
 		names   bool          // the silent member
 		took    time.Duration // the first write
 	}{
-		{settle.Default, "copies=0", 200, false, 0},
-		{settle.Default, "copies=1", 200, true, time.Second},
-		{settle.Default, "copies=2&wait=2s", 200, true, time.Second},
-		{settle.Default, "copies=3&wait=100ms", 202, false, short},
-		{settle.None, "", 200, false, 0},
-		{settle.None, "copies=all&wait=100ms", 202, false, short},
-		{1, "", 200, true, time.Second},
-		{2, "", 200, true, time.Second},
-		{settle.All, "wait=100ms", 202, false, short},
-		{settle.All, "copies=1", 200, true, time.Second},
+		{"", "copies=0", 200, false, 0},
+		{"", "copies=1", 200, true, time.Second},
+		{"", "copies=2&wait=2s", 200, true, time.Second},
+		{"", "copies=3&wait=100ms", 202, false, short},
+		{"0", "", 200, false, 0},
+		{"0", "copies=all&wait=100ms", 202, false, short},
+		{"1", "", 200, true, time.Second},
+		{"2", "", 200, true, time.Second},
+		{"all", "wait=100ms", 202, false, short},
+		{"all", "copies=1", 200, true, time.Second},
 	} {
 		t.Run(fmt.Sprint(c.setting, c.query), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var cut atomic.Bool
 				cfg := threeAgents(t, &cut)[0].cfg
-				cfg.KVCopies = c.setting
+				cfg.KVCopies, _ = records.ParseCopies(c.setting)
 				s := New(cfg)
 				time.Sleep(10 * time.Second)
 				cut.Store(true)

@@ -19,7 +19,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
-	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
@@ -39,7 +38,7 @@ func agentsWithDisks(t *testing.T, kinds string) (all []*Server, dirs []string) 
 		if kind == 'd' {
 			cfg.DataDir = t.TempDir()
 		}
-		n, err := door.Inside.Start(t.Context(), cfg, nil)
+		n, err := hearsay.Start(t.Context(), cfg)
 		check(t, err)
 		t.Cleanup(func() { n.Close() })
 		c, err := catalog.Start(catalog.Config{Node: n, Logger: discard})

@@ -7,35 +7,52 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/door"
-	"github.com/hearsay-gossip/hearsay/internal/frontend/settle"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/kv"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// Confirmation ends a request that writes keys or records. It waits for all writes that the node has made by then,
-// so a request that repeats one which has failed, and has nothing left to write, waits for that one.
+const (
+	// defaultDisks is on how many disks a write should be. It then survives a power cut of all hosts, of which one does not return.
+	defaultDisks = 2
+	// defaultLimit bounds a default wait. The machine ends it sooner, unless the own disk is the only one, and extremely slow.
+	defaultLimit = 30 * time.Second
+)
+
+// Goal is what a request waits for. The zero value is the live members and two disks, or one disk if no other responds in time.
+type Goal struct {
+	// Terms have Copies as in a program, or NoSync for no wait at all.
+	hearsay.Terms
+	// Limit bounds the wait for Copies.
+	Limit time.Duration
+}
+
+// Confirmation ends a request that writes keys or records. It turns the result of a [kv.Wait] into warnings and errors.
 type Confirmation struct {
 	// Facts begin the wait together with their write, which is faster. Requests that write many keys do not use them.
 	Facts hearsay.Facts
 
-	goal settle.Goal
-	wait settle.Wait
+	wait *kv.Wait // nil if the goal is no wait at all
 }
 
 // Expect returns the confirmation for a write to some facts, or to any others of their node.
-func Expect(facts hearsay.Facts, goal settle.Goal) Confirmation {
-	c := Confirmation{Facts: facts, goal: goal}
-	if goal.Copies != settle.None {
-		c.Facts, c.wait = door.Inside.Settling(facts, goal)
+func Expect(facts hearsay.Facts, goal Goal) Confirmation {
+	var wait *kv.Wait
+	switch {
+	case goal.Copies != 0:
+		wait = &kv.Wait{Copies: goal.Copies, Limit: max(goal.Limit, time.Nanosecond)}
+	case !goal.NoSync:
+		wait = &kv.Wait{Copies: defaultDisks, Lenient: true, Limit: defaultLimit}
 	}
-	return c
+	return Confirmation{door.Inside.With(facts, kv.Options{Unsaved: true, Wait: wait}), wait}
 }
 
 // Confirm waits for the default goal; see [Confirmation.Wait].
 func Confirm(ctx context.Context, node Node) (problems []string, err error) {
-	_, problems, err = Expect(node.Facts(""), settle.Goal{}).Wait(ctx, nil)
+	_, problems, err = Expect(node.Facts(""), Goal{}).Wait(ctx, nil)
 	return problems, err
 }
 
@@ -43,14 +60,14 @@ func Confirm(ctx context.Context, node Node) (problems []string, err error) {
 // a nil function allows all. Whatever the result, the writes are in effect.
 //
 // Only the default goal fails, with [view.ErrUnsaved], if members have disks and none has taken the writes. Its wait goes
-// on when ctx ends, since a write may take the right for its own request. For other goals, see [settle.Result.Err].
-func (c Confirmation) Wait(ctx context.Context, mayName func(string) bool) (r settle.Result, problems []string, err error) {
+// on when ctx ends, since a write may take the right for its own request. For other goals, see [kv.Result.Err].
+func (c Confirmation) Wait(ctx context.Context, mayName func(string) bool) (r kv.Result, problems []string, err error) {
 	const unseen = "some members may not have this change yet: "
-	switch c.goal.Copies {
-	case settle.None:
+	switch {
+	case c.wait == nil:
 		return r, nil, nil
-	case settle.Default:
-		r = c.wait(context.WithoutCancel(ctx))
+	case c.wait.Lenient:
+		r = c.wait.End(context.WithoutCancel(ctx))
 		if r.Err != nil && r.Disks == 0 {
 			return r, nil, unsavedError{r.Err}
 		}
@@ -58,7 +75,7 @@ func (c Confirmation) Wait(ctx context.Context, mayName func(string) bool) (r se
 			problems = append(problems, unseen+r.Err.Error())
 		}
 	default:
-		r = c.wait(ctx)
+		r = c.wait.End(ctx)
 	}
 	if len(r.Lacking) > 0 {
 		problems = append(problems, unseen+listOf(r.Lacking, mayName))
@@ -70,13 +87,13 @@ func (c Confirmation) Wait(ctx context.Context, mayName func(string) bool) (r se
 }
 
 // describeDisks returns the warning about the disks of a result; empty if there is none.
-func (c Confirmation) describeDisks(r *settle.Result) string {
+func (c Confirmation) describeDisks(r *kv.Result) string {
 	switch {
-	case r.Idle:
+	case r.Idle, r.Stale:
 		return ""
-	case c.goal.Copies == settle.Default && r.Disks == 1 && !r.Alone:
+	case c.wait.Lenient && r.Disks == 1 && !r.Alone:
 		return "this change is on only one disk so far"
-	case c.goal.Copies == settle.Default:
+	case c.wait.Lenient:
 		return ""
 	case errors.Is(r.Err, view.ErrUnsaved):
 		return r.Err.Error()
@@ -119,18 +136,16 @@ func listOf(members []string, mayName func(string) bool) string {
 	return strings.Join(names, ", ")
 }
 
-// ParseCopies reads [settle.Goal.Copies]: a number of disks, "all", or "0" for no wait at all. An empty text is the default.
-func ParseCopies(text string) (int, error) {
+// ParseCopies reads the terms of a [Goal]: a number of disks, "all", or "0" for no wait at all. An empty text is the default.
+func ParseCopies(text string) (hearsay.Terms, error) {
 	switch n, err := strconv.Atoi(text); {
 	case text == "":
-		return settle.Default, nil
+		return hearsay.Terms{}, nil
 	case strings.EqualFold(text, "all"):
-		return settle.All, nil
+		return hearsay.Terms{Copies: -1}, nil
 	case err != nil || n < 0:
-		return 0, errors.New("want a number, or all")
-	case n == 0:
-		return settle.None, nil
+		return hearsay.Terms{}, errors.New("want a number, or all")
 	default:
-		return n, nil
+		return hearsay.Terms{Copies: n, NoSync: n == 0}, nil
 	}
 }

@@ -68,9 +68,6 @@ func Identity(dir string) (*seal.Identity, error) {
 	return id, nil
 }
 
-// Opener is [Open] or one of its variants.
-type Opener func(dir string, owner snapshot.Identity, log *slog.Logger) (*Dir, error)
-
 // Open locks a data directory, and reads it. Errors are those of [OpenState] and [OpenFacts].
 func Open(dir string, owner snapshot.Identity, log *slog.Logger) (*Dir, error) {
 	return openDir(Config{Dir: dir, Owner: owner, Logger: log}, "")

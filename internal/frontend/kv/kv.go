@@ -1,4 +1,5 @@
-// Package kv says what the KV API of the root package needs from a real or simulated node.
+// Package kv says what the KV API of the root package needs from a real or simulated node, and makes writes wait for
+// other members and their disks.
 package kv
 
 import (
@@ -34,9 +35,18 @@ type Replica interface {
 	Follow(ctx context.Context, f func())
 	// Confirm steps the machine with a [core.Confirm], and waits until that is done.
 	Confirm(ctx context.Context) (lacking []view.Member, err error)
-	// AwaitClosed reports whether a step of the machine has closed a channel before ctx or the node has ended.
-	// In a handler of a simulated node, it does not wait.
-	AwaitClosed(ctx context.Context, closed <-chan struct{}) bool
+	// Turn is Write for a function that writes no fact, so it also works while the node leaves.
+	Turn(ctx context.Context, f func(m Machine, step func(core.Input))) error
+	// AwaitClosed waits until a step of the machine has closed a channel. It fails if ctx or the node ends first, and
+	// in a handler of a simulated node, where no time can pass.
+	AwaitClosed(ctx context.Context, closed <-chan struct{}) error
+	// Until is AwaitClosed for a condition, which it polls.
+	Until(ctx context.Context, holds func() bool) error
+	// Current reports whether the node has joined and synced, and is not stale.
+	Current() bool
+	// Save returns when all shared facts that the node has now are on its disk, or with the reason why they are not.
+	// A node without a disk returns false and nil.
+	Save(ctx context.Context) (saved bool, err error)
 }
 
 // Machine is the part of [core.Machine] that a write may read before it steps the machine.
@@ -50,12 +60,6 @@ type Machine interface {
 	SharedDot() wire.Dot
 	// Freshness returns what the node knows of the age of its data, and of the members that it misses.
 	Freshness() freshness.Status
-}
-
-// Disk is the data directory of a real or simulated node.
-type Disk interface {
-	// SaveWrites returns when all shared facts that the node has now are durable, or with the reason why they are not.
-	SaveWrites(ctx context.Context) error
 }
 
 // Written is a shared fact with its last writer.

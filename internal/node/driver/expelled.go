@@ -23,15 +23,17 @@ type expelled struct {
 	ids atomic.Pointer[[]member.NodeID] // sorted; nil if there are none
 
 	mu     sync.Mutex
-	proofs map[KeyProof]bool // since the last call of TakeKeyProofs
+	proofs map[KeyProof]bool // since the last call of SetExpelled
 }
 
-func (e *expelled) set(ids []member.NodeID) {
+// set replaces the list, and reports whether that has changed it.
+func (e *expelled) set(ids []member.NodeID) (changed bool) {
 	if len(ids) == 0 {
-		e.ids.Store(nil)
-		return
+		return e.ids.Swap(nil) != nil
 	}
-	e.ids.Store(new(slices.SortedFunc(slices.Values(ids), member.NodeID.Compare)))
+	sorted := slices.SortedFunc(slices.Values(ids), member.NodeID.Compare)
+	old := e.ids.Swap(&sorted)
+	return old == nil || !slices.Equal(*old, sorted)
 }
 
 func (e *expelled) has(id member.NodeID) bool {
@@ -69,15 +71,13 @@ func expelledIn(ctx context.Context) []member.NodeID {
 	return ids
 }
 
-// SetExpelled replaces the nodes that the driver refuses, and closes their streams.
-func (d *Driver) SetExpelled(ids []member.NodeID) {
-	d.expelled.set(ids)
-	d.streams.CloseRefused()
-	d.Connections.CloseRefused()
-}
-
-// TakeKeyProofs returns the keys that refused nodes have proven since the last call.
-func (d *Driver) TakeKeyProofs() []KeyProof {
+// SetExpelled replaces the nodes that the driver refuses, and closes their streams. It returns the keys that refused nodes
+// have proven since the last call.
+func (d *Driver) SetExpelled(ids []member.NodeID) []KeyProof {
+	if d.expelled.set(ids) {
+		d.streams.CloseRefused()
+		d.Connections.CloseRefused()
+	}
 	e := &d.expelled
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -5,38 +5,57 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/core"
-	"github.com/hearsay-gossip/hearsay/internal/core/copies"
-	"github.com/hearsay-gossip/hearsay/internal/wire"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/kv"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// WaitReplicated waits until the given number of live members have a write; 0 means all of them. See [core.Replicate].
-func (d *Driver) WaitReplicated(ctx context.Context, dot wire.Dot, members int) error {
-	wait, ended := &core.Replicate{Dot: dot, Members: members}, make(chan error, 1)
-	wait.Then = func() { ended <- (*copies.Wait)(wait).Err() }
-	if err := d.Do(ctx, func(l *Loop) { l.Step(wait) }); err != nil {
-		return err
-	}
+// Turn implements [kv.Replica].
+func (r replica) Turn(ctx context.Context, f func(kv.Machine, func(core.Input))) error {
+	return r.Do(ctx, func(l *Loop) { f(l.Machine, l.Step) })
+}
+
+// AwaitClosed implements [kv.Replica].
+func (r replica) AwaitClosed(ctx context.Context, closed <-chan struct{}) error {
 	select {
-	case err := <-ended:
-		return err
+	case <-closed:
+		return nil
 	case <-ctx.Done():
-		d.post(func(l *Loop) { l.Step(&core.Abandon{Wait: wait}) })
 		return ctx.Err()
-	case <-d.done:
+	case <-r.done:
 		return view.ErrClosed
 	}
 }
 
-// AwaitClosed waits until the loop closes a channel, and reports whether it has before ctx or the node has ended.
-func (r replica) AwaitClosed(ctx context.Context, closed <-chan struct{}) bool {
-	select {
-	case <-closed:
-		return true
-	case <-ctx.Done():
-	case <-r.done:
+// pollEvery is how often [replica.Until] looks at its condition. Such a wait lasts for seconds, as a partition does.
+const pollEvery = 50 * time.Millisecond
+
+// Until implements [kv.Replica].
+func (r replica) Until(ctx context.Context, holds func() bool) error {
+	for !holds() {
+		select {
+		case <-time.After(pollEvery):
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-r.done:
+			return view.ErrClosed
+		}
 	}
-	return false
+	return nil
+}
+
+// Current implements [kv.Replica].
+func (r replica) Current() bool {
+	s := r.Loading()
+	return s.Err == nil && !s.Joining && r.Freshness().Age == 0
+}
+
+// Save implements [kv.Replica].
+func (r replica) Save(ctx context.Context) (saved bool, err error) {
+	if r.loop.save == nil {
+		return false, nil
+	}
+	err = r.loop.save(ctx)
+	return err == nil, err
 }
 
 // beginSave saves the shared facts for the machine, which goes on meanwhile; see [core.Output.Save].

@@ -1,0 +1,27 @@
+package kv
+
+import "time"
+
+// Options make a Facts of the root package behave in ways that only the agent needs. A zero field changes nothing.
+type Options struct {
+	// Namespace selects the internal facts with that name, which has no slash, whatever the prefix was. They are
+	// replicated and saved with all others, but no other Facts reads or writes them. A namespace has no counters, sets
+	// or registers.
+	Namespace string
+	// Reserved hides the keys for which it returns true: reads do not find them, and writes fail with ErrFactKey. It is
+	// called with keys that include the prefix.
+	Reserved func(key string) bool
+
+	// ByValue makes revisions count only changes of what a key holds. A write of the value and flags that the key
+	// already has, or a second deletion, then leaves its revision as it is. It is for reads, and not for watches.
+	ByValue bool
+	// Awaited makes Next wait only for the keys that begin with it. A key followed by the byte 0 selects only that key.
+	Awaited string
+
+	// Before makes DeleteBelow spare the values that were written at or after that time.
+	Before time.Time
+	// Unsaved makes writes return without waiting for any disk. The caller ends a [Wait] after its last write instead.
+	Unsaved bool
+	// Wait implies Unsaved. It gets the replica of the facts, and a write begins it.
+	Wait *Wait
+}
