@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/base/declared"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -102,7 +103,7 @@ func (m Method[In, Out]) validate() error {
 	case m.Limit < 0:
 		return errors.New("limit below 0")
 	}
-	return checkDeclared(m.Errors)
+	return declared.Check(m.Errors)
 }
 
 func orJSON[T any](c Codec[T]) Codec[T] {
