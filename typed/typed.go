@@ -18,6 +18,20 @@
 // JSON is decoded by encoding/json, which ignores unknown fields and leaves missing fields at zero. You can
 // therefore add fields to a type during a rolling upgrade. The value null can be decoded only into a type that can
 // be nil.
+//
+// # Values that cannot be encoded
+//
+// With the default codec, a write or a call fails if JSON would damage the value. The error names the field. These
+// values are refused, at any depth:
+//
+//   - A string or a map key that is not valid UTF-8. Use a []byte for binary data.
+//   - A number in an interface value that a float64 cannot hold, such as a large int64 in a map[string]any.
+//   - A field that cannot be decoded, such as a non-nil error, or a number type that has MarshalText but no UnmarshalText.
+//   - A struct that has fields but would be stored without any, because none is exported. Locks and fields with the tag
+//     `json:"-"` do not count as fields.
+//
+// All other values are encoded as by encoding/json, which leaves out unexported fields. A type's own MarshalJSON
+// decides which of its fields are stored.
 package typed
 
 import (
@@ -26,6 +40,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+
+	"github.com/hearsay-gossip/hearsay/internal/base/codec"
 )
 
 // ErrDecode is wrapped by the error for a value that is not one of the type.
@@ -37,19 +53,17 @@ type Codec[T any] interface {
 	Decode([]byte) (T, error)
 }
 
-// jsonCodec is the default [Codec].
-type jsonCodec[T any] struct{}
+// jsonCodec is the default [Codec]. Unlike that of package shard, it refuses null for a type that cannot be nil, because
+// anybody can write to the KV store.
+type jsonCodec[T any] struct{ codec.JSON[T] }
 
-func (jsonCodec[T]) Encode(value T) ([]byte, error) { return json.Marshal(value) }
-
-func (jsonCodec[T]) Decode(text []byte) (value T, err error) {
+func (c jsonCodec[T]) Decode(text []byte) (value T, err error) {
 	if string(bytes.TrimSpace(text)) == "null" { // encoding/json would leave any type zero
 		if own, err := json.Marshal(value); err != nil || string(own) != "null" {
 			return value, fmt.Errorf("null is no %v", reflect.TypeFor[T]())
 		}
 	}
-	err = json.Unmarshal(text, &value)
-	return value, err
+	return c.JSON.Decode(text)
 }
 
 func encode[T any](c Codec[T], key string, value T) ([]byte, error) {

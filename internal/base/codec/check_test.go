@@ -154,7 +154,9 @@ func TestANumberThatWouldBeRoundedIsRefused(t *testing.T) {
 	refused(t, sloppy{int64(odd)}, "the number 9007199254740993 would be rounded")
 
 	for _, v := range []any{
-		nil, int64(odd - 1), int64(odd + 1), int64(math.MinInt64), uint64(1 << 63), 1e300, 1.2345678901234567e20, float32(0.1), map[int64]bool{odd: true}, "9007199254740993",
+		nil, int64(odd - 1), int64(odd + 1), int64(math.MinInt64), uint64(1 << 63), 1e300, 1.2345678901234567e20, float32(0.1),
+		map[int64]bool{odd: true},
+		"9007199254740993",
 		json.Number("0.1"), json.Number("0.10000000000000001"), json.Number("-1.50E+3"), json.Number("-0"), json.Number("0.0"), json.Number(""), time.Unix(0, 0).UTC(),
 		struct {
 			N int64 `json:",string"`
