@@ -35,7 +35,6 @@ import (
 type Services struct {
 	catalog backend
 	owned   bool
-	results results
 }
 
 // backend is a [catalog.Catalog], or its counterpart on a simulated node.
@@ -114,7 +113,8 @@ func (s *Services) Register(service Service) error {
 	}
 	return s.catalog.Register(catalog.Registration{
 		Service: catalog.Service{
-			ID: service.ID, Name: service.Name, Address: service.Address, Port: service.Port, Tags: service.Tags, Meta: service.Meta,
+			ID: service.ID, Name: service.Name, Address: service.Address, Port: service.Port,
+			Tags: slices.Clone(service.Tags), Meta: maps.Clone(service.Meta),
 		},
 		Checks: []catalog.Definition{{TTL: ttl, Status: catalog.Passing}},
 	}, true)
@@ -128,13 +128,13 @@ func (s *Services) Report(id string, h Health, why string) error {
 // Deregister removes an instance.
 func (s *Services) Deregister(id string) error { return s.catalog.Deregister(id) }
 
-// Instance is an instance of a service in the cluster.
+// Instance is an instance of a service in the cluster. The caller owns the instances that it gets, with their Tags and Meta.
 type Instance struct {
 	Name, ID string
 	Node     string // the name of its node
 	Address  string
 	Port     int
-	Tags     []string // Tags and Meta are shared and must not be changed
+	Tags     []string
 	Meta     map[string]string
 	Health   Health
 	// Reason says what is wrong; empty for a healthy one.
@@ -149,39 +149,21 @@ func (i *Instance) Addr() string { return net.JoinHostPort(i.Address, strconv.It
 // maintenance. It does not use the network, but after the start of the node it waits while that
 // is loading, for as long as its seeds are down; see [Services.Loading]. To limit that wait, call [hearsay.Node.WaitReady] first.
 //
-// While the service is unchanged, all callers share one slice. Clone it before you sort, shuffle or filter it.
+// Each call returns a new copy, which the caller may sort, filter or change. A program that needs a large service for each
+// request can avoid the copy by keeping the last result of [Services.Watch].
 func (s *Services) Find(name string, tags ...string) []Instance {
 	return s.find(context.Background(), name, tags)
 }
 
 func (s *Services) find(ctx context.Context, name string, tags []string) []Instance {
-	return whenLoaded(ctx, s, func() []Instance { return s.results.find(s.catalog.Service(name), name, tags) })
-}
-
-func (i *Instance) has(tags []string) bool {
-	return !slices.ContainsFunc(tags, func(t string) bool { return !slices.Contains(i.Tags, t) })
+	isWanted := func(i *catalog.Instance) bool { return healthOf(i) != Failing && hasTags(i, tags) }
+	return whenLoaded(ctx, s, func() []Instance { return copyInstances(s.catalog.Service(name), name, isWanted) })
 }
 
 // All returns all instances of a service, also those that are Failing.
 func (s *Services) All(name string) []Instance {
-	return whenLoaded(context.Background(), s, func() []Instance { return instancesOf(s.catalog.Service(name), name) })
-}
-
-func instancesOf(answer *catalog.Answer, name string) []Instance {
-	found := answer.Instances
-	all := make([]Instance, 0, len(found))
-	for k := range found {
-		f := &found[k]
-		i := Instance{
-			Name: name, ID: f.Service.ID, Node: f.Node.Name, Address: f.Address(), Port: f.Service.Port,
-			Tags: f.Service.Tags, Meta: f.Service.Meta, Health: Health(f.Status), Reason: f.Reason,
-		}
-		if f.Status == catalog.Maintenance {
-			i.Health = Failing
-		}
-		all = append(all, i)
-	}
-	return all
+	always := func(*catalog.Instance) bool { return true }
+	return whenLoaded(context.Background(), s, func() []Instance { return copyInstances(s.catalog.Service(name), name, always) })
 }
 
 // Names returns the names of all services that have instances.
@@ -217,7 +199,9 @@ func (s *Services) Watch(ctx context.Context, name string, tags ...string) iter.
 			if told && slices.EqualFunc(found, last, same) {
 				continue
 			}
-			if told, last = true, found; !yield(slices.Clone(found)) {
+			told = true
+			last = cloneInstances(found) // the reader may change found
+			if !yield(found) {
 				return
 			}
 		}

@@ -1,63 +1,68 @@
 package discover
 
 import (
+	"maps"
 	"slices"
-	"sync"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 )
 
-// resultsMax bounds the results that are remembered. A program asks for few services, unless it passes on its clients' names.
-const resultsMax = 1024
-
-// results remembers what [Services.Find] has returned, since programs call it for each request.
-type results struct {
-	mu      sync.RWMutex
-	byQuery map[string]result
-}
-
-// result has the instances that were selected from an answer of the catalog.
-type result struct {
-	answer *catalog.Answer
-	shared []Instance // what callers get
-	intact []Instance // a copy of that
-}
-
-// isCurrent reports whether the result is still right. A caller that has sorted or filtered the shared slice must not
-// make later callers miss instances.
-func (r *result) isCurrent(answer *catalog.Answer) bool {
-	if r.answer != answer {
-		return false
-	}
-	for i := range r.shared {
-		a, b := &r.shared[i], &r.intact[i]
-		if a.ID != b.ID || a.Node != b.Node || a.Address != b.Address || a.Port != b.Port {
-			return false
+// copyInstances returns the wanted instances of an answer, and shares nothing with it that a caller could change.
+//
+// Programs call this for each request, so it allocates as little as it can: one slice for the instances, one for all their
+// tags, and a map only for an instance that has metadata.
+func copyInstances(answer *catalog.Answer, name string, isWanted func(*catalog.Instance) bool) []Instance {
+	count, tagCount := 0, 0
+	for k := range answer.Instances {
+		if f := &answer.Instances[k]; isWanted(f) {
+			count++
+			tagCount += len(f.Service.Tags)
 		}
 	}
-	return true
+	all, tags := make([]Instance, count), make([]string, tagCount)
+	next := 0
+	for k := range answer.Instances {
+		f := &answer.Instances[k]
+		if !isWanted(f) {
+			continue
+		}
+		i := &all[next]
+		next++
+		i.Name = name
+		i.ID = f.Service.ID
+		i.Node = f.Node.Name
+		i.Address = f.Address()
+		i.Port = f.Service.Port
+		i.Health = healthOf(f)
+		i.Reason = f.Reason
+		if n := copy(tags, f.Service.Tags); n > 0 {
+			i.Tags = tags[:n:n] // without spare capacity, so that an append cannot reach the next instance's tags
+			tags = tags[n:]
+		}
+		if len(f.Service.Meta) > 0 {
+			i.Meta = maps.Clone(f.Service.Meta)
+		}
+	}
+	return all
 }
 
-// find returns the usable instances of an answer that have all of the tags.
-func (rs *results) find(answer *catalog.Answer, name string, tags []string) []Instance {
-	var room [128]byte
-	query := append(room[:0], name...)
-	for _, tag := range tags {
-		query = append(append(query, 0xff), tag...) // names and tags are UTF-8, which has no such byte
+func healthOf(i *catalog.Instance) Health {
+	if i.Status == catalog.Maintenance {
+		return Failing
 	}
-	rs.mu.RLock()
-	r := rs.byQuery[string(query)]
-	rs.mu.RUnlock()
-	if r.isCurrent(answer) {
-		return r.shared
+	return Health(i.Status)
+}
+
+func hasTags(i *catalog.Instance, tags []string) bool {
+	return !slices.ContainsFunc(tags, func(t string) bool { return !slices.Contains(i.Service.Tags, t) })
+}
+
+// cloneInstances returns a deep copy of a result.
+func cloneInstances(all []Instance) []Instance {
+	all = slices.Clone(all)
+	for k := range all {
+		all[k].Tags = slices.Clone(all[k].Tags)
+		all[k].Meta = maps.Clone(all[k].Meta)
 	}
-	found := slices.DeleteFunc(instancesOf(answer, name), func(i Instance) bool { return i.Health == Failing || !i.has(tags) })
-	r = result{answer, slices.Clip(found), slices.Clone(found)}
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	if rs.byQuery == nil || len(rs.byQuery) >= resultsMax {
-		rs.byQuery = make(map[string]result)
-	}
-	rs.byQuery[string(query)] = r
-	return r.shared
+	return all
 }

@@ -27,7 +27,7 @@ func offering(t testing.TB, instances int) *Services {
 	return s
 }
 
-func TestFindAllocatesNothingUntilTheServiceChanges(t *testing.T) {
+func TestFindAllocatesTwiceForAnyNumberOfInstancesWithoutMetadata(t *testing.T) {
 	s := offering(t, 10)
 	want := func(all, even int) {
 		t.Helper()
@@ -36,8 +36,8 @@ func TestFindAllocatesNothingUntilTheServiceChanges(t *testing.T) {
 				t.Fatalf("%d instances, of which %d are even, want %d and %d", a, e, all, even)
 			}
 		})
-		if allocations > 0 {
-			t.Errorf("%v allocations", allocations)
+		if allocations > 4 {
+			t.Errorf("%v allocations for two calls", allocations)
 		}
 	}
 	want(10, 5)
@@ -47,24 +47,33 @@ func TestFindAllocatesNothingUntilTheServiceChanges(t *testing.T) {
 	want(9, 4)
 }
 
-func TestACallerThatChangesAResultDoesNotMisleadLaterCallers(t *testing.T) {
-	s := offering(t, 4)
-	want := slices.Clone(s.Find("web"))
-	for _, change := range []func([]Instance){slices.Reverse[[]Instance], func(all []Instance) { clear(all[3:]) }} {
-		change(s.Find("web"))
-		if got := s.Find("web"); !slices.EqualFunc(got, want, same) {
-			t.Errorf("found %v, want %v", got, want)
+func TestEachCallerOwnsItsResult(t *testing.T) {
+	s := offering(t, 3)
+	registered := Service{Name: "web", Tags: []string{"a"}, Meta: map[string]string{"role": "primary"}}
+	if err := s.Register(registered); err != nil {
+		t.Fatal(err)
+	}
+	want := fmt.Sprint(s.Find("web"))
+	registered.Tags[0] = "changed"
+	clear(registered.Meta)
+	for name, read := range map[string]func() []Instance{
+		"Find":  func() []Instance { return s.Find("web") },
+		"All":   func() []Instance { return s.All("web") },
+		"Watch": func() []Instance { return slices.Collect(s.Watch(t.Context(), "web"))[0] },
+	} {
+		earlier, changed := read(), read()
+		changed[0].Tags = append(changed[0].Tags, "more")
+		if !slices.Equal(changed[1].Tags, earlier[1].Tags) {
+			t.Errorf("%s: an append to the tags of one instance gave the next one %q", name, changed[1].Tags)
 		}
-	}
-}
-
-func TestRememberedResultsAreBounded(t *testing.T) {
-	s := offering(t, 1)
-	for i := range 3 * resultsMax {
-		s.Find(strconv.Itoa(i))
-	}
-	if n := len(s.results.byQuery); n > resultsMax {
-		t.Errorf("%d results", n)
+		for _, i := range changed {
+			clear(i.Tags)
+			clear(i.Meta)
+		}
+		clear(changed)
+		if before, after := fmt.Sprint(earlier), fmt.Sprint(read()); before != want || after != want {
+			t.Errorf("%s: an earlier caller has %s, and a later one %s, want %s", name, before, after, want)
+		}
 	}
 }
 
@@ -77,5 +86,18 @@ func BenchmarkFind(b *testing.B) {
 				s.Find("web")
 			}
 		})
+	}
+}
+
+func BenchmarkFindWithMetadata(b *testing.B) {
+	s := offering(b, 0)
+	for i := range 100 {
+		if err := s.Register(Service{Name: "web", ID: strconv.Itoa(i), Meta: map[string]string{"role": "replica", "version": "2"}}); err != nil {
+			b.Fatal(err)
+		}
+	}
+	b.ReportAllocs()
+	for b.Loop() {
+		s.Find("web")
 	}
 }
