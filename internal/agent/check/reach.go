@@ -52,6 +52,19 @@ func (r *Runner) dialer() *net.Dialer {
 	}}
 }
 
+// checkCurves returns the key exchanges that checks offer. They are those that crypto/tls offers by default. But unless they
+// are listed, it computes a P-384 key for each handshake, in case the server lacks X25519MLKEM768. With the list, that fallback
+// is the X25519 key that the hybrid has anyway. A server that accepts neither asks for another key, which takes a round trip.
+//
+// A list would override the GODEBUG settings with which operators work around broken servers, so there is none beside those.
+func checkCurves() []tls.CurveID {
+	debug := os.Getenv("GODEBUG")
+	if strings.Contains(debug, "mlkem=") || strings.Contains(debug, "tlsdemote256ecc=") {
+		return nil
+	}
+	return []tls.CurveID{tls.X25519MLKEM768, tls.SecP256r1MLKEM768, tls.SecP384r1MLKEM1024, tls.X25519, tls.CurveP256, tls.CurveP384, tls.CurveP521}
+}
+
 // tlsDialer returns a dialer for one run of a check that may use TLS.
 func (r *Runner) tlsDialer(d *catalog.Definition) *tlsfiles.Dialer {
 	config := func() *tls.Config {
@@ -60,6 +73,7 @@ func (r *Runner) tlsDialer(d *catalog.Definition) *tlsfiles.Dialer {
 			cfg = r.cfg.TLS()
 		}
 		cfg.ServerName, cfg.InsecureSkipVerify = d.TLSServerName, d.TLSSkipVerify
+		cfg.CurvePreferences = checkCurves()
 		return cfg
 	}
 	// net/http goes on dialing when its request has ended, so a handshake needs a limit of its own.
