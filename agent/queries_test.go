@@ -11,3 +11,10 @@ func TestAnUnknownPreparedQueryIsNotFoundUnlessTheOperatorWantsTheFallback(t *te
 		a.reads("/v1/query/db/execute", want.http)
 	}
 }
+
+func TestAFailoverInASingleDatacenterFindsNothing(t *testing.T) {
+	a := newWorld(t).agent("eu", "a", nil)
+	a.write("POST", "/v1/query", `{"Name": "db", "Service": {"Service": "db", "Failover": {"NearestN": 3}}}`, "200")
+	a.write("GET", "/v1/query/db/execute", "", `"Nodes":[]`)
+	a.resolves("db.query", "NXDOMAIN")
+}

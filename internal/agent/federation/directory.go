@@ -73,6 +73,7 @@ type directory struct {
 	log  *slog.Logger
 	// remotes are the datacenters in the settings of this agent, which it knows before it has published its links.
 	remotes []string
+	primary string // see [Config.Primary]
 
 	reading  sync.Mutex // held by whoever reads the members into the directory, and guards warned
 	caughtUp sync.Once
@@ -231,11 +232,17 @@ func (d *directory) Knows(datacenter string) bool {
 	return known
 }
 
-// Blind returns an error while the cluster has no live gateway. Then there may be datacenters that
-// this agent has never heard of.
-func (d *directory) Blind() error {
+// Blind returns an error while the cluster has no live gateway, although a gateway or another datacenter is known.
+// Then there may be datacenters that this agent has never heard of. The datacenters that a query has named count as
+// known, because an agent that starts after the last gateway has left has no other sign of them.
+func (d *directory) Blind(named []string) error {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
+	isOther := func(name string) bool { return name != "" && !strings.EqualFold(name, d.own) }
+	knowsOther := len(d.best) > 0 || len(d.remotes) > 0 || isOther(d.primary) || slices.ContainsFunc(named, isOther)
+	if len(d.gateways) == 0 && !knowsOther {
+		return nil
+	}
 	for _, g := range d.gateways {
 		if g.Live() {
 			return nil

@@ -53,6 +53,9 @@ func (s *Store) Run(ctx context.Context, q *api.ServiceQuery, call Call) (out Ou
 	in := places{first: services.DefaultDatacenter, others: func() []string { return s.datacenters()[1:] }}
 	if fed != nil {
 		in.first = fed.Datacenter()
+		if hasFailover(q) && s.cfg.Loaded() {
+			fed.CatchUp() // or an agent that has just loaded could take its datacenter for the only one
+		}
 	}
 	remote, staleness := make(map[string]*federation.Listing), make(map[string]federation.Staleness)
 	in.instances = func(name string) ([]services.Instance, error) {
@@ -70,7 +73,7 @@ func (s *Store) Run(ctx context.Context, q *api.ServiceQuery, call Call) (out Ou
 		return l.Instances, nil
 	}
 	if out.Result, err = search(q, in); err == nil && len(out.Instances) == 0 && fed != nil && hasFailover(q) {
-		err = fed.Blind()
+		err = fed.Blind(q.Failover.Datacenters)
 	}
 	if err != nil {
 		return out, err

@@ -26,6 +26,8 @@ type Config struct {
 	Logger  *slog.Logger
 	// Federation has the other datacenters. If it is nil, there is only the default one.
 	Federation *federation.Federation
+	// Loaded reports whether the agent has the members of its cluster. It is required with Federation.
+	Loaded func() bool
 	// Fallback lets the name of a service work as a query; see [Store.IsService].
 	Fallback bool
 }
