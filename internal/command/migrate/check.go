@@ -227,7 +227,7 @@ func (s *survey) consensus(ctx context.Context) {
 	}
 	if s.self.DebugConfig.ACLsEnabled {
 		addAny(&s.Blocks, "ACL auth methods", list("acl/auth-methods", plainly),
-			"hearsay has no login: give these clients tokens. For Nomad, remove its workload identities for Consul, and set consul.token.")
+			"hearsay has no login: give these clients tokens. For Nomad, remove its workload identities for Consul, and give its clients a token in CONSUL_HTTP_TOKEN.")
 	}
 }
 
