@@ -33,7 +33,7 @@ const rewriteMax = time.Minute
 // serviceFiles reads the files of a directory, and hands them to [servicedir.Apply] when they change.
 type serviceFiles struct {
 	dir    string // empty: there are no files
-	strict bool   // see [Config.StrictChecks]
+	strict bool   // see [Config.LenientChecks]
 	own    *catalog.Own
 	log    *slog.Logger
 	tags   atomic.Pointer[map[string][]string] // of the services by ID, for readers that must not wait for a file
@@ -104,6 +104,9 @@ func (f *serviceFiles) update(restore bool) error {
 func (f *serviceFiles) report(r *servicedir.Result) {
 	for _, w := range r.Set.Replaced {
 		f.warn(w.Error())
+	}
+	for i := range r.StandIns {
+		f.warn(definition.StandInWarning(&r.StandIns[i]))
 	}
 	for _, w := range servicedir.Skipped(f.dir) {
 		f.warn(w)

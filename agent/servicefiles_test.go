@@ -377,6 +377,7 @@ func TestAStartOffersNoNewServiceWhoseChecksAreUnknown(t *testing.T) {
 
 func TestAServiceDoesNotPassWithoutACheckThatGivesItsNameForItsID(t *testing.T) {
 	cfg, write := serviceDir(t)
+	cfg.LenientChecks = true // or no new service would pass
 	write("db.hcl", `service { name = "db", id = "db1" }`)
 	write("web.hcl", `service { name = "web", check { ttl = "1h", status = "passing" } }`)
 	write("up.hcl", `check { name = "up", service_id = "db", ttl = "1h" }`)
@@ -407,7 +408,7 @@ func TestAStartOffersNoNewServiceBesideACheckOfAnUnknownService(t *testing.T) {
 		"a saved service":             {map[string]string{"db.hcl": db}, "db", "db web"},
 		"the earlier check stays":     {map[string]string{"db.hcl": db, "up.hcl": checkOf("db")}, "db", "db web"},
 		"its service exceeds a limit": {map[string]string{"x.hcl": `service { name = "wbe", port = 80800 }`}, "web", "web"},
-		"its service is unreadable":   {map[string]string{"x.hcl": `service { name = "wbe" `}, "", "web"},
+		"its service is unreadable":   {map[string]string{"x.hcl": `service { name = "wbe" `}, "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg, write := serviceDir(t)
@@ -439,12 +440,15 @@ func TestAStartOffersNoNewServiceBesideACheckOfAnUnknownService(t *testing.T) {
 }
 
 func TestARunningAgentTakesNoNewServiceFromAFileWithACheckOfAnUnknownService(t *testing.T) {
-	cfg, write := serviceDir(t)
-	a := start(t, cfg)
-	write("db.hcl", `service { name = "db", check { ttl = "1h", status = "passing" } }`)
-	write("web.json", `{"service": {"name": "web"}, "check": {"name": "up", "service_id": "wbe", "ttl": "1h"}}`)
-	if err := a.files.load(); err == nil || passingOf(a) != "db" {
-		t.Errorf("%s, %v", idsOf(a), err)
+	for lenient, want := range map[bool]string{false: "", true: "db"} {
+		cfg, write := serviceDir(t)
+		cfg.LenientChecks = lenient
+		a := start(t, cfg)
+		write("db.hcl", `service { name = "db", check { ttl = "1h", status = "passing" } }`)
+		write("web.json", `{"service": {"name": "web"}, "check": {"name": "up", "service_id": "wbe", "ttl": "1h"}}`)
+		if err := a.files.load(); err == nil || passingOf(a) != want {
+			t.Errorf("lenient %t: %s, %v", lenient, idsOf(a), err)
+		}
 	}
 }
 

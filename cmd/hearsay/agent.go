@@ -104,6 +104,7 @@ func (c *agentCmd) config() (agent.Config, error) {
 	cfg.CheckUpdateInterval = cmp.Or(c.CheckUpdateInterval, -1) // 0 would be the default
 	cfg.DNSNoTruncate = !c.DNSTruncate
 	cfg.QueryFallback = !c.StrictQueries
+	cfg.LenientChecks = !c.StrictChecks
 	var errBind, errAdvertise error
 	cfg.Bind, errBind = expandAddress("bind", c.Bind)
 	cfg.Advertise, errAdvertise = expandAddress("advertise", c.Advertise)

@@ -79,7 +79,7 @@ func warnOf(t *terminal, s *api.ServiceRegistration) error {
 	if err != nil {
 		return err
 	}
-	_, warnings, err := definition.Service(text)
+	_, warnings, err := definition.Service(text, definition.NoChecks)
 	if wrong, ok := errors.AsType[*definition.Error](err); ok {
 		return usagef("%s", wrong.Problem)
 	}
@@ -127,6 +127,9 @@ func (c *registerCmd) read(t *terminal) ([]api.ServiceRegistration, error) {
 	if len(file.Checks) > 0 {
 		outside := errors.New("this check is outside of a service; move it into one, or put the file into the agent's --service-dir")
 		return nil, fmt.Errorf("%s: %w", c.File, file.CheckError(0, outside))
+	}
+	if standIns := definition.Merge([]*definition.File{&file}).StandIns; len(standIns) > 0 {
+		return nil, fmt.Errorf("%s: %s; correct or remove the key", c.File, standIns[0].Problem)
 	}
 	if len(file.Services) == 0 {
 		return nil, errors.New(c.File + " defines no services")

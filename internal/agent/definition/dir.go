@@ -52,6 +52,9 @@ type Set struct {
 	Checks   []catalog.Definition   // the others
 	// Replaced has a warning for each definition that a later one with the same ID replaces.
 	Replaced []error
+	// StandIns has a critical check for each service that has an unknown key, and no check in any of the files.
+	// They are not among Checks, because the service may have a check from elsewhere.
+	StandIns []catalog.Definition
 
 	services, checks map[string]place // by ID
 }
@@ -113,7 +116,24 @@ func Merge(files []*File) *Set {
 	for _, d := range slices.DeleteFunc(outer, replaced) {
 		s.Checks = append(s.Checks, *d)
 	}
+	checked := make(map[string]bool) // by the ID of the service
+	for _, d := range last {
+		checked[d.ServiceID] = true
+	}
+	for _, f := range files {
+		for _, d := range f.standIns {
+			if !checked[d.ServiceID] {
+				checked[d.ServiceID] = true
+				s.StandIns = append(s.StandIns, d)
+			}
+		}
+	}
 	return s
+}
+
+// StandInWarning returns the warning about one of [Set.StandIns], with its file, line and column.
+func StandInWarning(d *catalog.Definition) string {
+	return d.Source + ": " + d.Problem + "; the service is critical until you correct or remove the key"
 }
 
 func (s *Set) define(places map[string]place, what, id string, at place) {

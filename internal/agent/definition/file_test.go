@@ -251,7 +251,7 @@ func TestEmptyFieldsAreNotSet(t *testing.T) {
 		`"Proxy": {"MeshGateway": {}, "Expose": {"Paths": []}, "LocalServicePort": 0, "Mode": ""}`,
 		`"Check": {}`, `"Check": {"TTL": "", "Header": null, "Args": []}, "Checks": [null, {}]`, `"Service": ""`,
 	} {
-		r, warnings, err := Service([]byte(`{"Name": "a", ` + fields + `}`))
+		r, warnings, err := Service([]byte(`{"Name": "a", `+fields+`}`), NoChecks)
 		if err != nil || len(warnings)+len(r.Checks) > 0 || r.Service.Name != "a" {
 			t.Errorf("%s: %+v, %v, %v", fields, r, warnings, err)
 		}
@@ -260,7 +260,7 @@ func TestEmptyFieldsAreNotSet(t *testing.T) {
 	if err != nil || d.ID != "a" || d.Kind() != catalog.KindTTL {
 		t.Errorf("%+v, %v", d, err)
 	}
-	if _, _, err := Service([]byte(`{"Name": "a", "Connect": {"SidecarService": {}}}`)); !errors.Is(err, ErrMesh) {
+	if _, _, err := Service([]byte(`{"Name": "a", "Connect": {"SidecarService": {}}}`), NoChecks); !errors.Is(err, ErrMesh) {
 		t.Errorf("a sidecar with the defaults: %v", err)
 	}
 }

@@ -1,6 +1,7 @@
 package definition
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"path/filepath"
@@ -9,19 +10,24 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/ignored"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/base/typo"
 )
 
-// An unknown key is only a warning, since it may be one of a newer Consul. But if it hides a check, the service would
-// pass unchecked. So such a request is refused, and in a file, a check that is always critical stands in for the hidden one.
-// The stand-in for a check of the node takes all its services out, as that check would if it failed.
+// An unknown key is only a warning, since it may be one of a newer Consul. But in a service without a check, the key may
+// be the check that its author meant, and the service would pass unchecked. No list of likely names is complete, so any
+// unknown key counts there. Such a request is refused, and in a file, a check that is always critical stands in for the
+// hidden one. The same happens for a check in which no key is known.
+//
+// That rule cannot apply outside of a service, because a file may have any setting of Consul there. Such a key counts
+// only if it resembles a check. The stand-in for a check of the node takes all its services out, as that check would if it failed.
 //
 // A misspelled key is not read as if it were correct, and neither is a file name such as WEB.JSON. Consul accepts
 // neither, and during a migration both programs must find the same definitions in one directory. Services that ran
 // before an upgrade are not exempt, because an agent without a data directory cannot tell them from new ones.
 
-// misspeltChecks returns the unknown fields of an object that seem to hide a check.
+// misspeltChecks returns the unknown fields of a file or an external node that resemble a check.
 func misspeltChecks(o *object) (found []field) {
 	for _, f := range o.rest() {
 		near := typo.Near(plain(f.name), "check") || typo.Near(plain(f.name), "checks")
@@ -35,22 +41,12 @@ func misspeltChecks(o *object) (found []field) {
 	return found
 }
 
-// hiddenChecks is misspeltChecks for a service, in which the fields of a check may also stand without their "check".
-func hiddenChecks(service *object) []field {
-	found := misspeltChecks(service)
-	for _, f := range service.rest() {
-		isOfCheck := slices.Contains([]string{"http", "tcp", "grpc", "interval", "ttl"}, plain(f.name))
-		if isOfCheck && len(found) == 0 && f.counts() {
-			found = append(found, f)
-		}
-	}
-	return found
-}
+// counts reports whether an unknown field is meant to have an effect, unlike a comment or an empty field.
+func (f field) counts() bool { return !f.value.isEmpty() && ignored.Matters(f.name, f.value.native()) }
 
-// counts reports whether an unknown field is meant to have an effect. JSON has no comments, so people write "#check".
-func (f field) counts() bool {
-	isComment := strings.HasPrefix(f.name, "#") || strings.HasPrefix(f.name, "/") || plain(f.name) == "comment"
-	return !f.value.isEmpty() && !isComment
+// unknownKeys returns the fields of an object that have not been read, and are meant to have an effect.
+func unknownKeys(o *object) []field {
+	return slices.DeleteFunc(o.rest(), func(f field) bool { return !f.counts() })
 }
 
 // looksLikeCheck reports whether a value, or an element of it, has one of the keys without which no check is valid.
@@ -65,6 +61,28 @@ func (r *reader) refuseHidden(keys []field) {
 	for _, key := range keys {
 		r.fail(key.at, "the unknown key %q seems to hide a check, which would have no effect", key.name)
 	}
+}
+
+// uncheckedProblem describes an unknown key in a service that has no check.
+func uncheckedProblem(service string, key field) string {
+	return fmt.Sprintf("service %q has no check, so the unknown key %q may hide one", service, key.name)
+}
+
+// refuseUnchecked refuses a service of a request if it has an unknown key and no check. node is empty for this agent's node.
+func (r *reader) refuseUnchecked(s *readService, node string, hasCheck HasCheck) {
+	id := cmp.Or(s.Service.ID, s.Service.Name)
+	if len(s.unknown) > 0 && len(s.Checks) == 0 && !hasCheck(node, id) {
+		r.fail(s.unknown[0].at, "%s; correct or remove the key", uncheckedProblem(id, s.unknown[0]))
+	}
+}
+
+// suspectKey notes an unknown key of a service that has no check in its block. Another file may still have a check for it.
+func (r *fileReader) suspectKey(key field, serviceID string) {
+	problem := key.at.errorf("%s", uncheckedProblem(serviceID, key))
+	r.out.standIns = append(r.out.standIns, catalog.Definition{
+		ID: services.StandInID(serviceID), Name: "Unknown key", ServiceID: serviceID, Source: r.source,
+		Status: catalog.Critical, Interval: time.Minute, Problem: problem.Error(),
+	})
 }
 
 // standIn returns the check for a service, or for the node, that has a misspelt key.

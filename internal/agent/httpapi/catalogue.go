@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -111,6 +112,23 @@ func (c *catalogue) has(who *caller, name string) bool {
 		name = own.Name
 	}
 	return len(c.Service(name).Instances) > 0 && who.sees(acl.Service, name) || c.NodeNamed(name) != nil && who.sees(acl.Node, name)
+}
+
+// keepsCheck reports whether a service of this agent has a check after a registration that brings none.
+func (c *catalogue) keepsCheck(id string, replaceChecks bool) (keeps bool) {
+	if c.Catalog != nil {
+		services.Enter(c.Own, func(m *services.Machine) { keeps = m.KeepsCheck(id, replaceChecks) })
+	}
+	return keeps
+}
+
+// hasCheck reports whether a service of a node has a check.
+func (c *catalogue) hasCheck(node, serviceID string) bool {
+	if c.Catalog == nil {
+		return false
+	}
+	v, _ := c.Node(node)
+	return v != nil && slices.ContainsFunc(v.Checks, func(k *catalog.Check) bool { return k.ServiceID == serviceID })
 }
 
 // instances returns the instances of a service that match a request.

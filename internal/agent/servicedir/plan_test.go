@@ -144,7 +144,7 @@ func TestAMisspeltKeyKeepsItsServiceFromPassing(t *testing.T) {
 		h.edit("web.json", `{"service": {"name": "web"}, "`+key+`": [{"service_id": "web"}, {"ServiceID": "web"}]}`, true, held)
 	}
 	h.edit("web.json", web+`chek { service_id = "absent" }`, false, "db:0[] web:0[_unread_file]")
-	for _, harmless := range []string{`"cheks": []`, `"checked": true`, `"chef": 1`, `"#check": {"ttl": "1h"}`, `"check": {"//": "later"}`, `"check": {}`} {
+	for _, harmless := range []string{`"cheks": []`, `"#check": {"ttl": "1h"}`, `"check": {"//": "later"}`, `"check": {}`} {
 		h.edit("web.json", `{"service": {"name": "web", `+harmless+`}}`, true, "db:0[] web:0[]")
 	}
 	h.edit("web.json", `service { name = "web", check { tll = "1h" } }`, true, held)
@@ -153,6 +153,31 @@ func TestAMisspeltKeyKeepsItsServiceFromPassing(t *testing.T) {
 	}
 	h.files["broken.hcl"] = "{"
 	h.edit("web.json", web+checkWeb, false, "db:0[] web:0[up]")
+}
+
+func TestAnUnknownKeyStopsAServiceOnlyWhileItHasNoCheck(t *testing.T) {
+	const held, odd = "web:0[_misspelt_key]", `service { name = "web", owner = "me" }`
+	h := newHost(t)
+	h.strict = true
+	h.edit("web.hcl", `service { name = "web", owner = "me", check { id = "own", ttl = "1h" } }`, true, "web:0[own]")
+	h.edit("web.hcl", odd+checkWeb, true, "web:0[up]")
+	h.edit("web.hcl", odd, true, held)
+	h.edit("node.hcl", `check { id = "disk", ttl = "1h" }`, true, "web:0[disk _misspelt_key]")
+	h.edit("node.hcl", "", true, held)
+	h.edit("up.hcl", checkWeb, true, "web:0[up]")
+	h.edit("up.hcl", "{", false, "web:0[up]")
+	h.edit("up.hcl", "", true, held)
+	h.restart()
+	h.want(held)
+	h.did(h.m.Maintain("web", true, ""))
+	h.edit("up.hcl", "", true, "web:0[_misspelt_key _service_maintenance]")
+	h.did(h.m.Maintain("web", false, ""))
+	h.did(h.m.RegisterCheck(services.Definition{Name: "own", ServiceID: "web", TTL: time.Hour}))
+	h.want("web:0[own]")
+	h.edit("up.hcl", "", true, "web:0[own]")
+	h.did(h.m.DeregisterCheck("own"))
+	h.edit("up.hcl", "", true, held)
+	h.edit("web.hcl", web, true, "web:0[]")
 }
 
 func TestFilesThatLookLikeDefinitionsAreNotSkippedSilently(t *testing.T) {
@@ -193,10 +218,10 @@ func TestARegisteredServiceKeepsItsCheckIfItsNewFileIsAboveALimit(t *testing.T) 
 	h.edit("web.hcl", `service { name = "web", port = 80800, check { id = "up", ttl = "1h" } }`, false, "web:0[up]")
 }
 
-func TestStrictChecksHoldEachNewServiceDuringAMistake(t *testing.T) {
+func TestStrictChecksHoldEachNewServiceDuringAMistakeExceptARequestWithACheck(t *testing.T) {
 	own := services.Definition{ID: "own", TTL: time.Hour}
 	for _, mistake := range []string{"{", strings.ReplaceAll(checkWeb, "web", "wbe")} {
-		const held = "api:0[_unread_file mine] bare:0[_unread_file] db:0[] web:0[_unread_file own]"
+		const held = "api:0[_unread_file mine] bare:0[_unread_file] db:0[] late:0[later] web:0[own]"
 		h := newHost(t)
 		h.strict = true
 		h.register("db")
@@ -207,13 +232,27 @@ func TestStrictChecksHoldEachNewServiceDuringAMistake(t *testing.T) {
 			h.register("db")
 			h.register("bare")
 			h.register("web", own)
-			h.did(h.m.RegisterCheck(services.Definition{Name: "own", ServiceID: "web", TTL: time.Hour}))
+			h.register("late")
+			h.did(h.m.RegisterCheck(services.Definition{Name: "later", ServiceID: "late", TTL: time.Hour}))
 			h.want(held)
 			h.restart()
 			h.edit("up.hcl", mistake, false, held)
 		}
-		h.edit("up.hcl", checkWeb, true, "api:0[mine] bare:0[] db:0[] web:0[own up]")
+		h.edit("up.hcl", checkWeb, true, "api:0[mine] bare:0[] db:0[] late:0[later] web:0[own up]")
 	}
+}
+
+func TestStrictChecksSpareARequestWhoseCheckIsInAFile(t *testing.T) {
+	h := newHost(t)
+	h.strict = true
+	h.files["broken.hcl"] = "{"
+	h.edit("up.hcl", "", false, "")
+	h.register("web")
+	h.want("web:0[_unread_file]")
+	h.edit("up.hcl", checkWeb, false, "web:0[up]")
+	h.did(h.m.Deregister("web"))
+	h.register("web")
+	h.want("web:0[up]")
 }
 
 func TestACheckUnderAnyUnknownKeyCountsAsFailed(t *testing.T) {

@@ -3,6 +3,7 @@ package services
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -12,8 +13,6 @@ type Declared struct {
 	ByID map[string]Declaration
 	// Hold is given to each new service that is registered over an API without a check. It is usually nil.
 	Hold *Hold
-	// Strict is set if such a service is held with checks, too.
-	Strict bool
 }
 
 // Declaration is what the files say about one service ID. If they do not define the service, it gets the
@@ -24,6 +23,11 @@ type Declaration struct {
 	Checks    []Definition // from any file, with their defaults filled in
 	API       Presence     // [Machine.Declare] ignores it
 	Requested []string     // the IDs of its checks that came over an API; likewise
+}
+
+// HasRequestedCheck reports whether the service has got a check over an API. A maintenance mode is no such check.
+func (d Declaration) HasRequestedCheck() bool {
+	return slices.ContainsFunc(d.Requested, func(id string) bool { return !strings.HasPrefix(id, serviceMaintenance) })
 }
 
 // Presence says whether a service is registered over an API.
@@ -51,7 +55,7 @@ func (h *Hold) Check(serviceID string) Definition {
 }
 
 // Declared returns what is in force of the files, and which services are registered over an API. All of it is
-// saved, except for Hold and Strict.
+// saved, except for Hold.
 func (o *own) Declared() Declared {
 	all := make(map[string]Declaration, len(o.registry.entries))
 	for id, s := range o.registry.standing { //purity:ok fills a map
@@ -64,7 +68,7 @@ func (o *own) Declared() Declared {
 	for id, e := range o.registry.entries { //purity:ok fills a map
 		all[id] = e.declaration()
 	}
-	return Declared{ByID: all, Hold: o.hold, Strict: o.strict}
+	return Declared{ByID: all, Hold: o.hold}
 }
 
 func (e *entry) declaration() Declaration {
@@ -87,7 +91,6 @@ func (e *entry) declaration() Declaration {
 // It returns [ErrFull] for the ID of each service that does not fit, and that therefore stays as it was.
 func (o *own) Declare(next Declared) (refused map[string]error) {
 	o.hold = next.Hold
-	o.strict = next.Strict
 	refused = make(map[string]error)
 	declare := func(id string) {
 		delete(refused, id)
@@ -162,13 +165,23 @@ func (o *own) checksOfFiles(r *Registration) []Definition {
 		return hasCheck(r.Checks, d.ID)
 	})
 	switch held := o.registry.checks[HoldID(id)]; {
-	case len(checks)+len(r.Checks) > 0 && !o.strict:
+	case len(checks)+len(r.Checks) > 0:
 	case held != nil && held.definition.ServiceID == id:
 		return append(checks, held.definition)
 	case o.hold != nil && o.registry.entries[id] == nil:
 		return append(checks, o.hold.Check(id))
 	}
 	return checks
+}
+
+// KeepsCheck reports whether a service has a check after a registration over an API that brings none.
+// The checks that stand for a mistake or for a maintenance mode do not count.
+func (o *own) KeepsCheck(id string, replaceChecks bool) bool {
+	if len(o.registry.standing[id].Checks) > 0 {
+		return true
+	}
+	e, err := o.registry.service(id)
+	return err == nil && !replaceChecks && e.declaration().HasRequestedCheck()
 }
 
 // takeCheck removes a check from another service, since a file gives its ID to the service of d.
@@ -190,7 +203,7 @@ func hasCheck(checks []Definition, id string) bool {
 // standingChecks returns the checks that do not end with the definition of their service, by ID.
 func (d Declaration) standingChecks() (checks []Definition) {
 	for _, k := range d.Checks {
-		if k.Source != d.Source && k.ServiceID != "" && k.ID != HoldID(k.ServiceID) {
+		if k.Source != d.Source && k.ServiceID != "" && k.ID != HoldID(k.ServiceID) && k.ID != StandInID(k.ServiceID) {
 			checks = append(checks, k)
 		}
 	}

@@ -67,6 +67,9 @@ type Definition struct {
 // MisspeltPrefix begins the ID of a check that stands in for one under a misspelt key of a file.
 const MisspeltPrefix = "_misspelt_key:"
 
+// StandInID returns the ID of the check that keeps a service of a file from passing while it has an unknown key, and no other check.
+func StandInID(serviceID string) string { return MisspeltPrefix + "service:" + serviceID }
+
 // Kind is the way in which a check is made.
 type Kind string
 

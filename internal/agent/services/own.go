@@ -19,7 +19,6 @@ type own struct {
 
 	serial uint64 // of the last [Run]
 	hold   *Hold  // see [Declared]
-	strict bool   // the same
 }
 
 // OwnService is a service of this node.
@@ -117,8 +116,11 @@ func (o *own) change(e *entry, s *Service, source string, checks map[string]*own
 			return false, err
 		}
 	}
-	if source == "" && len(requested) > 0 && !o.strict {
-		delete(checks, HoldID(s.ID)) // it was held for having no check
+	if len(requested) > 0 { // these two checks stand for the lack of any other
+		delete(checks, StandInID(s.ID))
+		if source == "" {
+			delete(checks, HoldID(s.ID))
+		}
 	}
 	defined := slices.Concat(requested, declared)
 	for i := range defined {

@@ -55,6 +55,9 @@ func (s *survey) folder(dir string) *folder {
 	for _, w := range set.Replaced {
 		add(&s.Works, "%v. Consul does the same.", w)
 	}
+	for i := range set.StandIns {
+		add(&s.Blocks, "%s.", definition.StandInWarning(&set.StandIns[i]))
+	}
 	var ids []string
 	checks := set.Checks
 	for i := range set.Services {

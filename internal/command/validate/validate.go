@@ -74,6 +74,9 @@ func (r *Result) describe(set *definition.Set, commands bool) {
 	for _, w := range set.Replaced {
 		r.Warnings = append(r.Warnings, w.Error())
 	}
+	for i := range set.StandIns {
+		r.Warnings = append(r.Warnings, definition.StandInWarning(&set.StandIns[i]))
+	}
 	checks := slices.Clone(set.Checks)
 	for i := range set.Services {
 		checks = append(checks, set.Services[i].Checks...)
