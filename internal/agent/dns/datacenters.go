@@ -70,7 +70,7 @@ func (r *records) query(v *viewer, q question, domain string, kind uint16) found
 	}
 	if store.IsService(q.name) {
 		if strings.Contains(q.name, ".") {
-			return found{}
+			return found{topic: catalog.TopicService(q.name)}
 		}
 		out := r.service(v, q, domain, kind, "")
 		from := out.from
@@ -78,16 +78,19 @@ func (r *records) query(v *viewer, q question, domain string, kind uint16) found
 		return out
 	}
 	stored, err := store.Resolve(q.name)
-	if err != nil {
-		return found{}
+	if err != nil { // the store holds the queries too
+		return found{topic: catalog.TopicService(q.name)}
 	}
 	call := storedquery.Call{Client: q.client, Sees: v.seesInstance}
 	result, err := store.Run(context.Background(), &stored.Service, call)
-	if err != nil || result.Remote == nil && r.isTooOld(catalog.TopicService(stored.Service.Service)) {
+	if err != nil {
 		return found{failed: true}
 	}
 	out := r.queryAnswer(result.Instances, q, domain, kind, r.queryTTL(stored.Service.Service, stored.DNS.TTL))
 	out.sorted, out.byClient = result.Sorted, result.ByClient
+	if result.Remote == nil || !out.exists {
+		out.topic = catalog.TopicService(stored.Service.Service)
+	}
 	return out
 }
 

@@ -10,7 +10,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,7 +17,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/agent/storedquery"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -372,34 +370,6 @@ func TestNothingIsAnsweredBeforeTheFirstExchange(t *testing.T) {
 	s, _ := serverOf(t, func(c *Config) { c.Synced = func() bool { return false } })
 	if m := s.ask("web.service.consul", miekg.TypeA); m.Rcode != miekg.RcodeServerFailure {
 		t.Errorf("answered with %v", m)
-	}
-}
-
-func TestExternalNodesFailWhileTheStoreIsTooOld(t *testing.T) {
-	var tooOld atomic.Bool
-	s, c := serverOf(t, func(c *Config) { c.StoreTooOld = tooOld.Load })
-	offer(t, c, catalog.Service{Name: "web"})
-	printer := catalog.External{Node: catalog.Node{Name: "printer", Address: "192.0.2.1"}, Service: &catalog.Service{Name: "ipp"}}
-	if err := c.RegisterNode(t.Context(), printer); err != nil {
-		t.Fatal(err)
-	}
-	stored := api.StoredQuery{Name: "print", Service: api.ServiceQuery{Service: "ipp"}}
-	if _, err := s.cfg.Queries.Put(t.Context(), stored, func(string) error { return nil }); err != nil {
-		t.Fatal(err)
-	}
-	for _, isOld := range []bool{false, true, false} { // the first round fills the cache
-		tooOld.Store(isOld)
-		for name, isExternal := range map[string]bool{
-			"web.service": false, "n.1.node": false, "ipp.service": true, "printer.node": true, "ipp.query": true, "print.query": true,
-		} {
-			want := miekg.RcodeSuccess
-			if isOld && isExternal {
-				want = miekg.RcodeServerFailure
-			}
-			if m := s.ask(name+".consul", miekg.TypeA); m.Rcode != want {
-				t.Errorf("%s, with a store that is too old (%t): %s", name, isOld, told(m))
-			}
-		}
 	}
 }
 

@@ -36,6 +36,7 @@ type asked struct {
 	rights                        string // their ID
 	zone                          string // the preferred one
 	extended, recursion, checking bool
+	storeAge                      StoreAge
 }
 
 // answers are the kept answers to one question, by their turn. Those that nobody has had yet are nil.
@@ -47,14 +48,14 @@ type answers struct {
 
 // askedOf returns the key of the answer to a query, and whether it may be kept.
 func (s *Server) askedOf(q *query) (asked, bool) {
-	if s.kept == nil || q.Opcode != miekg.OpcodeQuery || len(q.Question) != 1 || s.cfg.Synced != nil && !s.cfg.Synced() || s.cfg.storeTooOld() {
+	if s.kept == nil || q.Opcode != miekg.OpcodeQuery || len(q.Question) != 1 || s.cfg.Synced != nil && !s.cfg.Synced() || q.storeAge == StoreTooOld {
 		return asked{}, false
 	}
 	opt := q.IsEdns0()
 	if opt != nil && (opt.Version() != 0 || subnetOf(q.Msg) != nil) {
 		return asked{}, false
 	}
-	return asked{q.Question[0], s.cfg.sizeOf(q), q.viewer.id(), q.zone, opt != nil, q.RecursionDesired, q.CheckingDisabled}, true
+	return asked{q.Question[0], s.cfg.sizeOf(q), q.viewer.id(), q.zone, opt != nil, q.RecursionDesired, q.CheckingDisabled, q.storeAge}, true
 }
 
 // answer returns the answer to a query as it is sent, and counts it.

@@ -35,6 +35,8 @@ type found struct {
 	chain    []miekg.RR // the CNAMEs that lead to the items
 	items    []item
 	from     origin
+	topic    catalog.Topic // the part of this datacenter's catalog that was searched, if any
+	stale    bool          // the result relies on a stale KV store
 }
 
 // origin is the answer of the catalogue from which records were made.
@@ -78,6 +80,7 @@ func (r *records) lookup(of *query, name, domain string, kind uint16) found {
 		out.exists = true
 	case q.kind == kindNode:
 		out = r.node(v, q, kind)
+		out.topic = catalog.TopicNode(q.name)
 	case q.kind == kindQuery:
 		out = r.query(v, q, domain, kind)
 	case q.kind == kindService:
@@ -85,7 +88,11 @@ func (r *records) lookup(of *query, name, domain string, kind uint16) found {
 	case q.kind == kindAddress:
 		out = address(q.name, kind)
 	}
-	out.exists = out.exists || r.hasBelow(v, labels, q)
+	if !out.exists && r.hasBelow(v, labels, q) { // a resolver must get past such a name to reach those below it
+		out.exists = true
+		return out
+	}
+	r.judge(&out, of.storeAge)
 	return out
 }
 
@@ -186,9 +193,6 @@ func (r *records) node(v *viewer, q question, kind uint16) found {
 	if n == nil || !v.sees(acl.Node, n.Name) {
 		return found{}
 	}
-	if r.isTooOld(catalog.TopicNode(q.name)) {
-		return found{failed: true}
-	}
 	return r.nodeAnswer(n, kind)
 }
 
@@ -242,9 +246,6 @@ func targetOf(n *catalog.Node, domain string) (string, bool) {
 // service returns the instances of a service that are not critical. Unless the question names a datacenter, those in the
 // preferred zone hide the others. They do so for each type of record separately, so that no client is left without an address.
 func (r *records) service(v *viewer, q question, domain string, kind uint16, preferred string) (out found) {
-	if r.isTooOld(catalog.TopicService(q.name)) {
-		return found{failed: true}
-	}
 	answer, ttl := r.cfg.Catalog.Resolve(q.name), r.cfg.serviceTTL(q.name)
 	if preferred != "" && q.datacenter == "" {
 		out = r.instances(v, r.usableIn(preferred, answer.Instances), q, domain, kind, ttl)
@@ -253,15 +254,9 @@ func (r *records) service(v *viewer, q question, domain string, kind uint16, pre
 		out = r.instances(v, answer.Instances, q, domain, kind, ttl)
 	}
 	out.from = origin{service: q.name, answer: weak.Make(answer)}
+	out.topic = catalog.TopicService(q.name)
 	return out
 }
-
-// isTooOld reports whether a topic has only external nodes, and the KV store that holds them is too old.
-func (r *records) isTooOld(topic catalog.Topic) bool {
-	return r.cfg.storeTooOld() && r.cfg.Catalog.IsExternal(topic)
-}
-
-func (c *Config) storeTooOld() bool { return c.StoreTooOld != nil && c.StoreTooOld() }
 
 // usableIn returns the usable instances in a zone. A node has its zone in its metadata.
 func (r *records) usableIn(zone string, all []catalog.Instance) (near []catalog.Instance) {

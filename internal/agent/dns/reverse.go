@@ -8,6 +8,7 @@ import (
 	miekg "github.com/miekg/dns"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 )
 
 // reverse returns the names of an address: those of its nodes, or else that of one service. The name
@@ -18,14 +19,18 @@ func (r *records) reverse(v *viewer, name, domain string) found {
 		return found{}
 	}
 	var out found
-	add := func(target string, ttl uint32) {
-		if out.exists = true; network.IsSingleIP() {
+	add := func(target string, ttl uint32, n *catalog.Node) {
+		out.exists = true
+		if network.IsSingleIP() {
+			if len(out.items) == 0 || !n.Member.IsZero() { // a member with the address keeps the answer current
+				out.topic = catalog.TopicNode(n.ID)
+			}
 			out.items = append(out.items, item{answer: &miekg.PTR{Hdr: header("", miekg.TypePTR, ttl), Ptr: target}, ranking: target})
 		}
 	}
 	for n := range r.names.ofNodes(r.cfg.Catalog).byAddress.within(network) {
 		if target, ok := targetOf(n, domain); ok && v.sees(acl.Node, n.Name) {
-			add(target, r.cfg.nodeTTL())
+			add(target, r.cfg.nodeTTL(), n)
 		}
 		if out.exists && !network.IsSingleIP() {
 			break
@@ -38,7 +43,7 @@ func (r *records) reverse(v *viewer, name, domain string) found {
 		service, valid := escape(in.Service.Name)
 		datacenter, _ := escape(in.Node.Datacenter)
 		if valid && v.seesInstance(&in) {
-			add(service+"service."+datacenter+domain, 0)
+			add(service+"service."+datacenter+domain, 0, in.Node)
 			break
 		}
 	}

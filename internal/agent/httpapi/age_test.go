@@ -67,37 +67,59 @@ func TestTheCatalogHasAnAgeOfItsOwn(t *testing.T) {
 		got := a.head(master, e.method, strings.Replace(e.path, "state/x", "state/any", 1)+"?consistent", "")
 		published := strings.HasSuffix(e.path, "/execute") ||
 			hasAnyPrefix(e.path, "catalog/ health/ hearsay/services hearsay/http-sd hearsay/discovery hearsay/meta-of/")
-		if refused := got.status == http.StatusInternalServerError; refused == published || published && got.header.Get(api.StaleHeader) != "" {
+		if refused := got.status == http.StatusInternalServerError; refused == published {
 			t.Errorf("%s: %d %v %s", e.path, got.status, got.header, got.text)
 		}
 	}
 }
 
-func TestAnExternalNodeIsAsOldAsTheKVStore(t *testing.T) {
+func TestAnswersThatRelyOnAStaleStoreAreMarkedOrFail(t *testing.T) {
 	smallerSide := func() hearsay.Freshness { return hearsay.Freshness{Age: time.Hour, Cause: hearsay.StaleMinority} }
 	a := ruledAgent(t, "self", tokens.Off, func(c *Config) { c.Freshness = smallerSide })
-	check(t, a.catalog.Register(catalog.Registration{Service: catalog.Service{Name: "web"}}, false))
-	check(t, a.catalog.RegisterNode(t.Context(), catalog.External{
-		Node: catalog.Node{Name: "printer", Address: "192.0.2.1"}, Service: &catalog.Service{Name: "ipp"},
-	}))
-	check(t, a.catalog.RegisterNode(t.Context(), catalog.External{
-		Node: catalog.Node{Name: "legacy", Address: "192.0.2.2"}, Service: &catalog.Service{Name: "web"},
-	}))
-	for _, pattern := range strings.Fields(`hearsay/services/SERVICE/watch catalog/service/SERVICE health/service/SERVICE health/checks/SERVICE query/SERVICE/execute
-		hearsay/services/SERVICE/instances catalog/node/NODE catalog/node-services/NODE health/node/NODE`) {
-		for _, c := range []struct {
-			service, node, cause string
-			status               int
-		}{{"web", "self", "", http.StatusOK}, {"IPP", "printer", "minority", http.StatusInternalServerError}} {
-			path := consulPath + strings.NewReplacer("SERVICE", c.service, "NODE", c.node).Replace(pattern)
-			if got := a.head("", http.MethodGet, path, ""); got.status != http.StatusOK || got.header.Get(api.StaleHeader) != c.cause {
-				t.Errorf("%s: %d %v %s", path, got.status, got.header, got.text)
+	for _, name := range []string{"web", "db"} {
+		check(t, a.catalog.Register(catalog.Registration{Service: catalog.Service{Name: name}}, false))
+	}
+	const current, marked, refused = "current", "marked", "refused"
+	want := func(want string, paths ...string) {
+		t.Helper()
+		for _, path := range strings.Fields(strings.Join(paths, " ")) {
+			plain := a.head("", http.MethodGet, consulPath+path, "")
+			strict := a.head("", http.MethodGet, consulPath+path, "max-age=0")
+			got := current
+			switch isMarked := plain.header.Get(api.StaleHeader) == "minority"; {
+			case plain.status != http.StatusOK && plain.status != http.StatusNotFound:
+				got = plain.text
+			case isMarked && strict.status == http.StatusInternalServerError:
+				got = refused
+			case strict.status != plain.status:
+				got = strict.text
+			case isMarked:
+				got = marked
 			}
-			if got := a.head("", http.MethodGet, path+"?consistent", ""); got.status != c.status {
-				t.Errorf("%s?consistent: %d %s", path, got.status, got.text)
+			if got != want {
+				t.Errorf("%s is %s, want %s", path, got, want)
 			}
 		}
 	}
+	service := func(name string) string {
+		return strings.ReplaceAll("hearsay/services/%/watch catalog/service/% health/service/% health/checks/% query/%/execute hearsay/services/%/instances", "%", name)
+	}
+	node := func(name string) string {
+		return strings.ReplaceAll("catalog/node/% catalog/node-services/% health/node/%", "%", name)
+	}
+	const lists = "catalog/services health/state/any hearsay/services hearsay/services/watch hearsay/http-sd"
+	const filtered = "health/service/web?tag=primary catalog/nodes?node-meta=a:b catalog/services?node-meta=a:b health/state/critical hearsay/http-sd?service=new"
+	want(current, service("web"), node("self"), lists, "catalog/nodes")
+	want(marked, service("new"), node("new"), filtered)
+
+	for _, name := range []string{"ipp", "db"} {
+		check(t, a.catalog.RegisterNode(t.Context(), catalog.External{
+			Node: catalog.Node{Name: "printer", Address: "192.0.2.1"}, Service: &catalog.Service{Name: name},
+		}))
+	}
+	want(current, service("web"), node("self"), "health/service/consul")
+	want(marked, service("db"), lists)
+	want(refused, service("new"), node("new"), filtered, service("IPP"), node("printer"), "catalog/nodes")
 }
 
 func TestEachReadOfReplicatedDataHasAnAgeAndObeysItsLimit(t *testing.T) {

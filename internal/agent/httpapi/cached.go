@@ -13,12 +13,13 @@ import (
 
 // result is the answer to a read, before it is encoded.
 type result struct {
-	parts   encoded.Parts
-	bytes   int // about how long the body is; 0 if the parts are of similar size
-	index   uint64
-	found   bool      // see [noteFound]
-	held    int       // how many instances are a last resort
-	expires time.Time // when the first value in it does, by the time of the cluster; zero: never
+	parts    encoded.Parts
+	bytes    int // about how long the body is; 0 if the parts are of similar size
+	index    uint64
+	found    bool      // see [noteFound]
+	optional bool      // it lists what a service need not have, so that an empty list denies no instance
+	held     int       // how many instances are a last resort
+	expires  time.Time // when the first value in it does, by the time of the cluster; zero: never
 }
 
 // cached is an answer as it goes to readers.

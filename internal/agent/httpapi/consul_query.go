@@ -37,6 +37,7 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	name := r.PathValue("name")
+	noteTopic(w, catalog.TopicService(name), true) // for status 404
 	if !h.cfg.Queries.IsService(name) {
 		return h.executeStored(w, r, limit)
 	}
@@ -50,7 +51,7 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 	setIndex(w, index)
 	h.catalogue.doubts(w, held)
 	noteFound(w, len(found) > 0)
-	noteTopic(w, catalog.TopicService(name))
+	noteTopic(w, catalog.TopicService(name), len(found) == 0)
 	return ok(w, api.QueryResult{Service: name, Nodes: shapes.Each(found, shapes.Entry), Datacenter: h.datacenterNames()[0]})
 }
 
@@ -205,11 +206,14 @@ func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, li
 	})
 	setIndex(w, found.Index)
 	noteFound(w, len(entries) > 0)
+	topic := catalog.TopicService(q.Service.Service)
 	if found.Remote != nil {
 		noteRemote(w, found.Datacenter, found.Staleness)
-	} else {
-		noteTopic(w, catalog.TopicService(q.Service.Service))
+		if len(entries) > 0 {
+			topic = catalog.Topic{} // the answer has nothing of this datacenter
+		}
 	}
+	noteTopic(w, topic, len(entries) == 0)
 	if h.catalogue.doubts(w, 0); found.Held {
 		w.Header().Set(panicHeader, "true")
 	}

@@ -65,7 +65,7 @@ func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catal
 	defer b.cache.release(e)
 	maps.Copy(w.Header(), readHeaders)
 	b.catalogue.doubts(w, e.held)
-	noteTopic(w, topic)
+	noteTopic(w, topic, !e.found && !e.optional)
 	e.describe(w)
 	b.cache.send(w, r, e, a.index != 0)
 	return nil

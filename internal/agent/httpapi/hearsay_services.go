@@ -34,7 +34,7 @@ func (h *hearsayServices) watch(w http.ResponseWriter, r *http.Request, a *ask) 
 		return invalid("Last-Event-ID", last)
 	}
 	name := r.PathValue("name")
-	noteTopic(w, catalog.TopicService(name))
+	noteTopic(w, catalog.TopicService(name), false)
 	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		for {
 			if h.catalogue.await(ctx, catalog.TopicService(name), seen) != nil {
@@ -53,6 +53,7 @@ func (h *hearsayServices) watch(w http.ResponseWriter, r *http.Request, a *ask) 
 // current event, and changes follow. A service that has lost its last instance comes once, without
 // instances.
 func (h *hearsayServices) watchAll(w http.ResponseWriter, r *http.Request, a *ask) error {
+	noteTopic(w, catalog.TopicServices, false)
 	return h.waiters.stream(w, r, func(ctx context.Context, send sender) {
 		if !send(api.ServiceNews{Kind: api.ChangeResync, Instances: []api.ServiceEntry{}}) {
 			return
@@ -148,6 +149,7 @@ func (h *hearsayServices) summaries(w http.ResponseWriter, r *http.Request) erro
 		}
 	}
 	noteFound(w, len(out) > 0)
+	noteTopic(w, catalog.TopicServices, len(out) == 0)
 	return ok(w, out)
 }
 
@@ -210,7 +212,7 @@ func (h *hearsayServices) instances(w http.ResponseWriter, r *http.Request) erro
 	}
 	slices.SortStableFunc(out, func(a, b api.ServiceInstance) int { return rank(a) - rank(b) })
 	noteFound(w, len(out) > 0)
-	noteTopic(w, catalog.TopicService(name))
+	noteTopic(w, catalog.TopicService(name), len(out) == 0)
 	return ok(w, out)
 }
 
@@ -249,6 +251,7 @@ func (h *hearsayServices) targets(w http.ResponseWriter, r *http.Request, a *ask
 	}
 	h.catalogue.doubts(w, held)
 	noteFound(w, len(out) > 0)
+	noteTopic(w, catalog.TopicServices, len(out) == 0)
 	return ok(w, out)
 }
 

@@ -206,19 +206,6 @@ func (r *reader) Node(nameOrID string) *NodeView {
 	return nil
 }
 
-// IsExternal reports whether a topic is an external node, or a service that has instances only on such nodes.
-func (r *reader) IsExternal(t Topic) bool {
-	if t.kind == topicNode {
-		h := r.hosts.find(t.name)
-		return h != nil && h.node.Member.IsZero()
-	}
-	if t.kind != topicService {
-		return false
-	}
-	all := r.Service(t.name).Instances
-	return len(all) > 0 && !slices.ContainsFunc(all, func(i Instance) bool { return !i.Node.Member.IsZero() })
-}
-
 // NodeNamed returns the node with a name; nil if there is none.
 func (r *reader) NodeNamed(name string) *Node {
 	if h := r.hosts.named(name); h != nil {
