@@ -128,7 +128,8 @@ type AgentCheck struct {
 }
 
 // CheckDefinition says how a check is run. Only the agent that runs the check returns it, without
-// headers and bodies, which may hold secrets. For a node without an agent it is as it was registered.
+// headers and bodies, which may hold secrets. For a node without an agent, a client that may change
+// the check gets the definition as it was registered.
 type CheckDefinition struct {
 	HTTP                           string `json:",omitempty"`
 	Method                         string `json:",omitempty"`

@@ -141,7 +141,7 @@ func (c *catalogue) instances(a *ask, name string) (found []catalog.Instance, in
 	found = slices.Grow(found, len(answer.Instances))
 	for i := range answer.Instances {
 		if a.wants(&answer.Instances[i]) {
-			found = append(found, answer.Instances[i])
+			found = append(found, a.checkReader().instance(&answer.Instances[i]))
 		}
 	}
 	sortNear(c.node, a.near, found, func(i *catalog.Instance) member.NodeID { return i.Node.Member })

@@ -123,9 +123,9 @@ func TestAnAnswerOfAnotherDatacenterIsCompressedOnce(t *testing.T) {
 		}
 	})
 	us.must("PUT", "/v1/catalog/register", declaredWith(`"HTTP": "http://localhost/", "Body": "s3cret"`))
-	eu.until(path, "s3cret")
-	if _, compressed := eu.readAs(otherHost, "gzip", path); compressed {
-		t.Error("the body of a check is compressed")
+	eu.until(path, "http://localhost/")
+	if got, compressed := eu.readAs(otherHost, "gzip", path); compressed || !strings.Contains(got, "s3cret") {
+		t.Errorf("the body of a check is missing, or compressed (%t)", compressed)
 	}
 }
 

@@ -45,7 +45,7 @@ func (h *consulQueries) execute(w http.ResponseWriter, r *http.Request) error {
 	if !slices.ContainsFunc(all, func(i catalog.Instance) bool { return callerOf(r).sees(acl.Service, i.Service.Name) }) {
 		return refuse(http.StatusNotFound, api.ReasonNotFound, "Query not found: no service has the name "+quote(name))
 	}
-	a := ask{caller: callerOf(r), consul: true, near: cmp.Or(q.Get("near"), "_agent"), passing: true}
+	a := ask{caller: callerOf(r), scope: h.writeScope(r), consul: true, near: cmp.Or(q.Get("near"), "_agent"), passing: true}
 	found, index, held := h.catalogue.instances(&a, name)
 	found = found[:min(limit, len(found))]
 	setIndex(w, index)
@@ -198,11 +198,13 @@ func (h *consulQueries) executeStored(w http.ResponseWriter, r *http.Request, li
 	if err != nil {
 		return remoteRefusal(err)
 	}
+	shows := checkReader{callerOf(r), h.writeScope(r)}
 	entries := shapes.Each(found.Instances[:min(limit, len(found.Instances))], func(in *catalog.Instance) api.ServiceEntry {
 		if found.Remote != nil {
 			return *found.Remote.Entries[in.Service]
 		}
-		return shapes.Entry(in)
+		shown := shows.instance(in)
+		return shapes.Entry(&shown)
 	})
 	setIndex(w, found.Index)
 	noteFound(w, len(entries) > 0)

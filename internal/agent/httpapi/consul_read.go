@@ -40,7 +40,7 @@ func listResult[T, S any](a *ask, items []T, form *shapes.Form[T, S], index uint
 
 // checksResult is listResult for the checks that a reader sees.
 func checksResult(a *ask, checks []*catalog.Check, index uint64, held int) (result, error) {
-	return listResult(a, seen(checks, a.caller.seesCheck), shapes.CheckForm, index, held)
+	return listResult(a, a.checkReader().checks(seen(checks, a.caller.seesCheck)), shapes.CheckForm, index, held)
 }
 
 // answerRead answers a read of a topic. A blocking read is answered when the index of the topic is larger
@@ -58,6 +58,7 @@ func (b *backend) answerRead(w http.ResponseWriter, r *http.Request, topic catal
 	if err != nil || closed != nil {
 		return cmp.Or(err, closed)
 	}
+	a.scope = b.writeScope(r) // after the wait, in which the token may have been replaced
 	e, err := b.shared(r.URL.Path, topic, a, compressionOf(r), read)
 	if err != nil {
 		return err
@@ -93,6 +94,7 @@ var readHeaders = http.Header{"X-Consul-Effective-Consistency": {"stale"}, "Cont
 // ask holds the parameters of a read of the catalogue.
 type ask struct {
 	caller     *caller
+	scope      writeScope
 	consul     bool // it may find the service "consul" that nobody has registered
 	index      uint64
 	wait       time.Duration
@@ -104,6 +106,8 @@ type ask struct {
 	filter     *filter.Filter
 	filterText string
 }
+
+func (a *ask) checkReader() checkReader { return checkReader{a.caller, a.scope} }
 
 // askOf reads the parameters of a read.
 func (b *backend) askOf(r *http.Request) (a ask, err error) {
@@ -128,6 +132,7 @@ func (b *backend) askOf(r *http.Request) (a ask, err error) {
 // params returns those parameters that select from the data, for a [query].
 func (a *ask) params() string {
 	text := strconv.AppendBool(strconv.AppendBool(make([]byte, 0, 64), a.passing), a.consul)
+	text = append(text, '0'+byte(a.scope))
 	for _, list := range [...][]string{{a.near, a.filterText}, a.tags, a.meta} {
 		for _, item := range list {
 			text = strconv.AppendQuote(text, item)

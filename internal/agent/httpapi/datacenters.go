@@ -267,6 +267,9 @@ func (s *Server) ForwardedRights(secret string) federation.Rights {
 		if s.cfg.RequireToken {
 			return federation.Rights{}
 		}
+		if s.token.matches(secret) { // it sees the secrets of checks
+			return federation.Rights{Revision: "off"}
+		}
 		return federation.Rights{Revision: "off", View: "all"}
 	}
 	out := federation.Rights{Revision: s.cfg.Tokens.Revision()}
@@ -275,6 +278,7 @@ func (s *Server) ForwardedRights(secret string) federation.Rights {
 	case !s.cfg.Tokens.Enforces(): // the audit log must see each token
 	case err != nil, grant.Accessor == acl.ManagementToken: // a file changes that without a revision
 	case s.cfg.RequireToken && grant.Accessor == acl.AnonymousToken:
+	case changesAllChecks(grant): // it sees their secrets
 	default:
 		all, catalog := sha256.Sum256([]byte(grant.ID())), sha256.Sum256([]byte("catalog "+grant.CatalogID()))
 		out.View, out.Catalog = hex.EncodeToString(all[:16]), hex.EncodeToString(catalog[:16])

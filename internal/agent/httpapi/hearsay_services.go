@@ -40,7 +40,7 @@ func (h *hearsayServices) watch(w http.ResponseWriter, r *http.Request, a *ask) 
 			if h.catalogue.await(ctx, catalog.TopicService(name), seen) != nil {
 				return
 			}
-			news, err := h.newsOf(a, name)
+			news, err := h.newsOf(r, *a, name)
 			if err != nil || (news.index != seen && !send(news)) || ctx.Err() != nil {
 				return
 			}
@@ -62,7 +62,7 @@ func (h *hearsayServices) watchAll(w http.ResponseWriter, r *http.Request, a *as
 		for seen := uint64(0); ctx.Err() == nil; {
 			names, index := h.catalogue.Changed(seen, known)
 			for _, name := range names {
-				news, err := h.newsOf(a, name)
+				news, err := h.newsOf(r, *a, name)
 				if err != nil {
 					return
 				}
@@ -101,8 +101,9 @@ type serviceEvent struct {
 	found bool // it has instances
 }
 
-func (h *hearsayServices) newsOf(a *ask, name string) (serviceEvent, error) {
-	e, err := h.shared(api.Prefix+"services/"+name+"/watch", catalog.TopicService(name), *a, gzipped.None, func(a *ask) (result, error) {
+func (h *hearsayServices) newsOf(r *http.Request, a ask, name string) (serviceEvent, error) {
+	a.scope = h.writeScope(r) // for each event, since a stream may outlast a token
+	e, err := h.shared(api.Prefix+"services/"+name+"/watch", catalog.TopicService(name), a, gzipped.None, func(a *ask) (result, error) {
 		found, index, held := h.catalogue.instances(a, name)
 		news := &shapes.News{Service: name, Index: index, Held: held, Instances: found}
 		return result{parts: encoded.Whole(news), index: index, found: len(found) > 0}, nil
