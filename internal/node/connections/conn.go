@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -85,15 +86,25 @@ func (c *conn) Read(b []byte) (int, error) {
 
 // readOpen reads from a connection, unless it has ended.
 func (c *conn) readOpen(b []byte) (int, error) {
-	if isClosed(c.ended) {
+	if isClosed(c.ended) || !c.awaitTurnToRead() {
 		return 0, nil
+	}
+	defer func() { <-c.reading }()
+	return c.proven.Read(b)
+}
+
+// awaitTurnToRead takes the turn to read, or returns false if the connection ends first.
+func (c *conn) awaitTurnToRead() bool {
+	select {
+	case c.reading <- struct{}{}: // this is much cheaper than the select below
+		return true
+	default:
 	}
 	select {
 	case c.reading <- struct{}{}:
-		defer func() { <-c.reading }()
-		return c.proven.Read(b)
+		return true
 	case <-c.ended:
-		return 0, nil
+		return false
 	}
 }
 
@@ -127,32 +138,40 @@ func (c *conn) Write(b []byte) (int, error) {
 	if err := c.awaitTurnToWrite(); err != nil {
 		return 0, c.failure("write", err)
 	}
-	var written int
-	err := c.mayWrite()
-	for err == nil && written < len(b) {
-		chunk := b[written:min(written+chunkSize, len(b))]
-		if _, err = c.proven.Write(chunk); err != nil {
-			break
+	written, err := c.writeChunks(b)
+	if c.socket.hasUnsent() {
+		c.stalled <- struct{}{}
+	} else {
+		<-c.writing
+	}
+	if err != nil && written == len(b) { // the goroutine sends the rest, unless the connection has ended
+		err = c.err()
+	}
+	return written, c.failure("write", err)
+}
+
+// writeChunks encrypts and sends b. A chunk that a timeout interrupts cannot be taken back, so it counts as written,
+// like bytes in the system's buffer. The caller has the turn to write.
+func (c *conn) writeChunks(b []byte) (written int, err error) {
+	if len(b) == 0 {
+		return 0, c.err()
+	}
+	for chunk := range slices.Chunk(b, chunkSize) {
+		if err := c.mayWrite(); err != nil {
+			return written, err
 		}
-		err = c.socket.flush()
-		if errors.Is(err, os.ErrDeadlineExceeded) {
-			// The chunk is encrypted, and cannot be taken back. It counts as written, like bytes in the system's buffer.
+		if _, err := c.proven.Write(chunk); err != nil {
+			return written, err
+		}
+		err := c.socket.flush()
+		if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 			written += len(chunk)
-			c.stalled <- struct{}{}
-			if written == len(b) && c.err() == nil {
-				return written, nil
-			}
-			return written, c.failure("write", err)
 		}
-		if err == nil {
-			written += len(chunk)
-		}
-		if err == nil && written < len(b) {
-			err = c.mayWrite()
+		if err != nil {
+			return written, err
 		}
 	}
-	<-c.writing
-	return written, c.failure("write", err)
+	return written, nil
 }
 
 // awaitTurnToWrite takes the turn to write, unless the deadline passes or the connection ends first.
@@ -317,10 +336,11 @@ func (c *conn) failure(op string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if cause := c.err(); cause != nil {
-		err = cause
-	} else if inner, ok := errors.AsType[*net.OpError](err); ok && inner.Addr != nil {
-		err = inner.Err // the rest only has the addresses of the socket
+	if isClosed(c.ended) {
+		return c.opError(op, c.err())
+	}
+	if _, ok := err.(*net.OpError); ok { //nolint:errorlint // it names the call already, and net/http gets one for each request
+		return err
 	}
 	return c.opError(op, err)
 }

@@ -37,8 +37,8 @@ func (c *conn) end(cause error) {
 	switch {
 	case c.cause == nil:
 		c.cause = cause
+		close(c.ended)                                // first, so that an interrupted call finds the cause
 		_ = c.socket.raw.SetDeadline(time.Unix(1, 0)) // it fails only if the stream is closed, and then nothing waits
-		close(c.ended)
 	case errors.Is(c.cause, view.ErrGone) && !isGone: // nobody will read the rest
 		c.cause = cause
 		c.socket.discard()

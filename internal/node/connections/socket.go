@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"time"
 )
@@ -37,7 +38,9 @@ type Socket struct {
 	mu        sync.Mutex    // TLS also writes alerts while it reads
 	collected *bytes.Buffer // nil if there is nothing
 
-	sending *bytes.Buffer // what a flush has left; it belongs to the goroutine whose turn it is to write
+	// These belong to the goroutine whose turn it is to write.
+	sending *bytes.Buffer // what a flush has left after a timeout
+	broken  error         // any other error of a flush; nothing is sent after it
 
 	// These belong to the goroutine whose turn it is to read. Once restErr is set, reads return rest, and then that error.
 	rest    bytes.Buffer
@@ -84,15 +87,23 @@ func (s *Socket) flush() error {
 			s.mu.Unlock()
 		}
 		if s.sending == nil {
-			return nil
+			return s.broken
 		}
-		if _, err := s.sending.WriteTo(s.raw); err != nil {
-			return err
+		if s.broken == nil {
+			_, err := s.sending.WriteTo(s.raw)
+			if errors.Is(err, os.ErrDeadlineExceeded) {
+				return err
+			}
+			s.broken = err
 		}
-		chunks.Put(s.sending) // WriteTo has reset it
+		s.sending.Reset()
+		chunks.Put(s.sending)
 		s.sending = nil
 	}
 }
+
+// hasUnsent reports whether the last flush has left something.
+func (s *Socket) hasUnsent() bool { return s.sending != nil }
 
 // discard closes the stream when nobody could use the error.
 func (s *Socket) discard() { _ = s.raw.Close() }
