@@ -1,0 +1,55 @@
+package connections
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/wire"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/view"
+)
+
+// The tests with whole nodes are in test/api.
+
+// oldMembers lists every member as alive, with the protocol of the last release without connections.
+type oldMembers struct{}
+
+func (oldMembers) Self() view.Member                    { return view.Member{State: member.Alive} }
+func (oldMembers) Protocol(member.NodeID) wire.Protocol { return wire.ProtocolConnections - 1 }
+func (oldMembers) Edition() uint64                      { return 1 }
+
+func (oldMembers) LookupID(id member.NodeID) (view.Member, bool) {
+	return view.Member{ID: id, State: member.Alive}, true
+}
+
+func TestAnOldMemberIsNotDialed(t *testing.T) {
+	table := New(Config{Ring: seal.DevRing("test"), Members: func() Members { return oldMembers{} }}) // it has no transport
+	defer table.Close()
+	if _, err := table.Dial(t.Context(), member.NodeID{1}, "api"); !errors.Is(err, ErrTooOld) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func FuzzGreetings(f *testing.F) {
+	f.Add([]byte("\x00\x00\x00\x00\x00\x00\x12\x34\x00\x03api"))
+	f.Add([]byte("\x00\x00\x00\x00\x00\x00\x12\x34\xff\xff"))
+	f.Add([]byte("\x00\x00\x00\x00\x00\x00\x12\x34\x00"))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		var again bytes.Buffer
+		if epoch, name, err := readRequest(bytes.NewReader(text)); err == nil {
+			err = errors.Join(checkName(name), writeRequest(&again, epoch, name))
+			if err != nil || !bytes.HasPrefix(text, again.Bytes()) {
+				t.Errorf("the request %x is written as %x; error %v", text, again.Bytes(), err)
+			}
+		}
+		again.Reset()
+		if epoch, err := readAnswer(bytes.NewReader(text)); err == nil {
+			err = writeAnswer(&again, epoch, accepted)
+			if err != nil || !bytes.HasPrefix(text, again.Bytes()) {
+				t.Errorf("the answer %x is written as %x; error %v", text, again.Bytes(), err)
+			}
+		}
+	})
+}
