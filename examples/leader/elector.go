@@ -13,7 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 )
 
-// raftKey is the metadata under which each node publishes the address of its raft.
+// raftKey is the metadata by which a node says that it runs raft.
 const raftKey = "raft"
 
 // Elector elects a leader among the nodes of a cluster.
@@ -23,23 +23,24 @@ type Elector struct {
 	transport *raft.NetworkTransport
 }
 
-// NewElector starts a node, with raft at a free port beside it. Raft keeps its log in memory
+// NewElector starts a node, and raft over its connections. Raft keeps its log in memory
 // here: a node that starts again must take another name, or keep the log on a disk.
 func NewElector(ctx context.Context, cfg hearsay.Config) (*Elector, error) {
-	transport, err := raft.NewTCPTransport("127.0.0.1:0", nil, 3, time.Second, io.Discard)
+	cfg.Meta = map[string][]byte{raftKey: []byte("voter")}
+	node, err := hearsay.Start(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
+	listener, err := node.Listen(listenerName)
+	if err != nil {
+		return nil, errors.Join(err, node.Close())
+	}
+	transport := raft.NewNetworkTransport(streamLayer{listener, node}, 3, time.Second, io.Discard)
 	rules, store := raft.DefaultConfig(), raft.NewInmemStore()
 	rules.LocalID, rules.LogOutput = raft.ServerID(cfg.Name), io.Discard
 	r, err := raft.NewRaft(rules, noState{}, store, store, raft.NewInmemSnapshotStore(), transport)
 	if err != nil {
-		return nil, errors.Join(err, transport.Close())
-	}
-	cfg.Meta = map[string][]byte{raftKey: []byte(transport.LocalAddr())}
-	node, err := hearsay.Start(ctx, cfg)
-	if err != nil {
-		return nil, errors.Join(err, r.Shutdown().Error(), transport.Close())
+		return nil, errors.Join(err, transport.Close(), node.Close())
 	}
 	return &Elector{node, r, transport}, nil
 }
@@ -65,8 +66,8 @@ func (e *Elector) Begin(ctx context.Context, voters int) error {
 // servers returns the live members that run raft, in the same order everywhere.
 func (e *Elector) servers() (servers []raft.Server) {
 	for _, m := range e.node.LiveMembers() {
-		if addr, ok := e.node.MetaOf(m.ID)[raftKey]; ok {
-			servers = append(servers, raft.Server{ID: raft.ServerID(m.Name), Address: raft.ServerAddress(addr)})
+		if _, ok := e.node.MetaOf(m.ID)[raftKey]; ok {
+			servers = append(servers, raft.Server{ID: raft.ServerID(m.Name), Address: addressOf(m.Name)})
 		}
 	}
 	slices.SortFunc(servers, func(a, b raft.Server) int { return cmp.Compare(a.ID, b.ID) })

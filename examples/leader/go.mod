@@ -5,7 +5,7 @@ go 1.27.0
 
 require (
 	github.com/hashicorp/raft v1.8.0
-	github.com/hearsay-gossip/hearsay v0.0.0-20270105183940-d72e168d6af1
+	github.com/hearsay-gossip/hearsay v0.0.0-20270108191548-182a3cb15e26
 )
 
 require (

@@ -1,6 +1,6 @@
 // Command leader elects a leader. Gossip cannot: two halves of a cut network would each
-// have one. So hearsay finds the peers and hashicorp/raft elects one of them. The command
-// runs three nodes on the loopback interface, ends the leader, and says who follows it.
+// have one. So hearsay finds and connects the peers, and hashicorp/raft elects one of them. The
+// command runs three nodes on the loopback interface, ends the leader, and says who follows it.
 package main
 
 import (
