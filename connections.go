@@ -47,8 +47,8 @@ func (n *Node) Listen(name string) (net.Listener, error) {
 
 // Dial opens a connection to a listener of a member, which may be this node; see [Node.Listen]. The connection is a TCP
 // connection of its own, on which both nodes have proven their identities and a ring key. It is encrypted with TLS unless
-// [Config.Insecure] is set. The context bounds Dial alone, not the life of the connection. Without a deadline, Dial gives up
-// on a member that does not answer after ten seconds.
+// [Config.Insecure] is set. The context bounds Dial alone, not the life of the connection. Up to 32 dials to one listener
+// run at once, and further ones wait. Each gives up after ten seconds without an answer, as when a firewall drops TCP.
 //
 // A connection lasts while it is idle, and through key rotations. When the peer is listed as dead, left or
 // [view.Member.Unreachable], or has restarted, Write fails with [ErrGone]. Read does so too, within three seconds, after it has
