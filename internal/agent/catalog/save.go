@@ -8,7 +8,7 @@ import (
 )
 
 // ExportChanges returns records for what has changed since its last call. [Config.Saved] takes them
-// behind the records that were exported before. changes is nil at the first call.
+// behind the records that were exported before. changes is nil at the first call, unless services were saved.
 //
 // all is what [Own.Export] would return at the same moment. It is nil unless whole is set or changes
 // is nil.

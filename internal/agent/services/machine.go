@@ -66,6 +66,7 @@ func New(now time.Time, cfg Config) (*Machine, error) {
 			m.restore(r)
 		}
 	}
+	m.continueSaved(saved)
 	return m, nil
 }
 

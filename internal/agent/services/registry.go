@@ -13,7 +13,7 @@ type registry struct {
 	checks   map[string]*ownCheck
 	standing map[string]standing // by service ID
 	revision uint64              // see [Machine.Revision]
-	unsaved  map[string]bool     // IDs of the entries that have changed; nil until [Machine.ExportChanges] is called
+	unsaved  map[string]bool     // IDs of the entries that have changed; nil while changes are not tracked
 }
 
 // entry is a service of this node with its checks.

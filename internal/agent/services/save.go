@@ -66,8 +66,8 @@ func (o *own) exportRemoved(id string) []byte {
 }
 
 // ExportChanges returns records for what has changed since its last call. [Config.Saved] takes them
-// behind the records that Export returned at that time. The first call returns nil: changes are
-// tracked only from then on.
+// behind the records that Export returned at that time. The changes of the first call follow [Config.Saved]. If that
+// had no services, the first call returns nil, and changes are tracked only from then on.
 func (o *own) ExportChanges() [][]byte {
 	unsaved := o.registry.unsaved
 	if o.registry.unsaved = make(map[string]bool); unsaved == nil {
@@ -82,6 +82,20 @@ func (o *own) ExportChanges() [][]byte {
 		}
 	}
 	return texts
+}
+
+// continueSaved lets the first changes follow the saved records, so that a start need not write all of them again. A status
+// that has changed only by its age is no change, since the next start would find the same.
+func (o *own) continueSaved(saved map[string]*savedRecord) {
+	if len(saved) == 0 {
+		return
+	}
+	o.registry.unsaved = make(map[string]bool)
+	for id, r := range saved { //purity:ok it fills a set
+		if r.Standing == nil && o.registry.entries[id] == nil { // it could not be restored
+			o.registry.unsaved[id] = true
+		}
+	}
 }
 
 // touch notes that an entry differs from what was exported.

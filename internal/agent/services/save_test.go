@@ -2,6 +2,7 @@ package services
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -86,4 +87,21 @@ func TestACheckHasOneServiceAfterALostDeregistration(t *testing.T) {
 	}
 	a.do(func(m *Machine) error { return m.Deregister("new") })
 	a.do(func(m *Machine) error { return m.Maintain("old", true, "") })
+}
+
+func TestARestartExportsOnlyWhatChangesAfterIt(t *testing.T) {
+	r := newRig(t, "a")
+	a := r.agents[0]
+	for i := range 50 {
+		a.do(func(m *Machine) error { return m.Register(withTTL(fmt.Sprint(i), fmt.Sprint(i)), false) })
+	}
+	disk := a.Export()
+	m, err := New(r.now.Add(time.Hour), Config{Saved: slices.Values(disk)})
+	if err == nil {
+		err = errors.Join(m.Register(withTTL("new", "new"), false), m.Deregister("7"))
+	}
+	changes := m.ExportChanges()
+	if saved := mustRead(t, append(disk, changes...)); err != nil || len(changes) != 3 || len(saved) != 50 || saved["7"] != nil {
+		t.Errorf("%d records lead to %d services: %v", len(changes), len(saved), err)
+	}
 }

@@ -44,6 +44,10 @@ func (w watchedFS) Create(name string) (snapshot.File, error) { return w.open(na
 
 func (w watchedFS) Append(name string) (snapshot.File, error) { return w.open(name, w.AppendFS.Append) }
 
+func (w watchedFS) Resume(name string, durable, end int64) (snapshot.File, error) {
+	return w.open(name, func(name string) (snapshot.File, error) { return w.AppendFS.Resume(name, durable, end) })
+}
+
 func (w watchedFS) open(name string, open func(string) (snapshot.File, error)) (snapshot.File, error) {
 	defer w.watch.Begin("open " + name)()
 	f, err := open(name)

@@ -146,10 +146,16 @@ func (c *changes) sync() error {
 	return nil
 }
 
+// extent says how much of a file of changes counts.
+type extent struct {
+	durable int64 // all before this offset is known to be durable
+	end     int64 // of the last whole batch, with its marks
+}
+
 // parseChanges reads the frames of a file. It returns the records of all batches that were or may
 // have been acknowledged, and the offset of the first damage among them, or 0. tail is the same for the
 // frames behind them, unless the content merely ends inside one. found is whether there is any valid frame.
-func parseChanges(in *bufio.Reader, seed uint32) (records []Record, sealed bool, damage, tail int64, found bool) {
+func parseChanges(in *bufio.Reader, seed uint32) (records []Record, valid extent, sealed bool, damage, tail int64, found bool) {
 	var (
 		scratch [8]byte
 		gap     int64 // the first bad frame behind the last markSynced
@@ -157,6 +163,7 @@ func parseChanges(in *bufio.Reader, seed uint32) (records []Record, sealed bool,
 		used    int64 // the end of the content: only filler has been read since
 		whole   int   // how many records count
 	)
+	valid = extent{headerSize, headerSize}
 	_, _ = in.Discard(headerSize) // a shorter file has no frame
 	for at := int64(headerSize); ; {
 		head, err := in.Peek(frameHead)
@@ -193,15 +200,17 @@ func parseChanges(in *bufio.Reader, seed uint32) (records []Record, sealed bool,
 				damage = gap
 			}
 			gap, whole = 0, len(records)
+			valid = extent{at, next}
 		case gap == 0:
 			whole, sealed = len(records), mark(r.Payload[0]) == markSealed
+			valid.end = next
 		}
 		at, found = next, found || ok
 	}
 	if used < gapEnd {
 		gap = 0
 	}
-	return records[:whole], sealed, damage, gap, found
+	return records[:whole], valid, sealed, damage, gap, found
 }
 
 // withoutFiller returns the length of b without the filler at its end.

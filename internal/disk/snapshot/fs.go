@@ -46,6 +46,9 @@ type AppendFS interface {
 	// Append opens a file that exists, for writing at its end. Its Sync fails if the name no longer
 	// leads to it.
 	Append(name string) (File, error)
+	// Resume is Append for a file that an earlier process has written, and that is only known to be durable up to an
+	// offset. It cuts the file at end, writes the bytes between the two offsets again, and syncs the file.
+	Resume(name string, durable, end int64) (File, error)
 }
 
 // File is a file being written.
@@ -96,6 +99,24 @@ func (osFS) Create(name string) (File, error) {
 }
 
 func (osFS) Append(name string) (File, error) { return openAppended(name) }
+
+func (osFS) Resume(name string, durable, end int64) (File, error) {
+	f, err := os.OpenFile(name, os.O_RDWR, 0)
+	if err != nil {
+		return nil, err
+	}
+	err = f.Truncate(end)
+	if err == nil { // after a failed sync, only a new write makes the kernel save these pages
+		_, err = io.Copy(io.NewOffsetWriter(f, durable), io.NewSectionReader(f, durable, end-durable))
+	}
+	if err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
+		return nil, err
+	}
+	return openAppended(name)
+}
 
 func (osFS) Open(name string) (io.ReadCloser, error) { return os.Open(name) }
 

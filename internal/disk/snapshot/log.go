@@ -29,9 +29,10 @@ var ErrNoBase = errors.New("changes need a snapshot first")
 // durable, so they can stand in for N+2 if that is damaged. A snapshot to which no sealed changes
 // lead skips a number.
 //
-// A file of changes is never written again after an error or a restart, since its end may not be
-// durable although it can be read. The next save is a snapshot then. The exception is a write that finds the
-// disk full: up to 2 MiB of such changes are kept, and are written together with the next ones.
+// A file of changes is never written again after an error, since its end may not be durable although it can be read.
+// The next save is a snapshot then. The exception is a write that finds the disk full: up to 2 MiB of such changes are
+// kept, and are written together with the next ones. After a crash, the next process writes the doubtful end of the file
+// again and continues it, because a nearly full disk has no room for a snapshot.
 //
 // A database such as bbolt would write several times as many bytes for each commit, has no checksums on its data pages,
 // and cannot run on a simulated disk.
@@ -43,6 +44,7 @@ type Log struct {
 	based      bool     // the directory holds the present state, so changes may follow
 	sealed     bool     // the last snapshot was begun by Compact
 	changes    *changes // the open file, which has the generation; nil if there is none
+	unfinished *file    // the changes that an earlier process has left, until they are resumed; nil if there are none
 
 	// A compaction changes these.
 	intact  uint64       // the newest snapshot that is known to be intact; 0 if there is none
@@ -50,7 +52,7 @@ type Log struct {
 	damaged []uint64     // generations to be set aside
 }
 
-// Based reports whether changes can be appended. It is false for a new directory, after a crash, and
+// Based reports whether changes can be appended. It is false for a new directory, after damage, and
 // after most errors, until [Log.Save] succeeds.
 func (l *Log) Based() bool { return l.based }
 
@@ -97,6 +99,7 @@ func (l *Log) Save(state iter.Seq[Record]) error {
 		return err
 	}
 	l.closeChanges()
+	l.unfinished = nil
 	l.generation += 2
 	l.sealed = false
 	err := l.snapshot(l.generation, state)
@@ -155,6 +158,9 @@ func (l *Log) append(records iter.Seq[Record], end mark) (err error) {
 			l.closeChanges()
 		}
 	}()
+	if err := l.resume(); err != nil { // also without changes, since the caller takes the earlier ones for durable afterwards
+		return err
+	}
 	empty := l.changes == nil || !l.changes.refused
 	for r := range records {
 		if err := r.check(); err != nil {
@@ -175,6 +181,31 @@ func (l *Log) append(records iter.Seq[Record], end mark) (err error) {
 	if err := l.changes.commit(end); err != nil {
 		isKept = l.changes.err == nil && end == markEnd
 		return degraded("append to", name(l.generation), err)
+	}
+	return nil
+}
+
+// resume makes the changes of an earlier process durable, and continues behind them.
+func (l *Log) resume() error {
+	last := l.unfinished
+	if last == nil {
+		return nil
+	}
+	l.unfinished = nil
+	fs, ok := l.fs.(AppendFS)
+	if !ok {
+		return fmt.Errorf("append to a file: %w", errors.ErrUnsupported)
+	}
+	f, err := fs.Resume(l.path(name(l.generation)), last.valid.durable, last.valid.end)
+	if err != nil {
+		return degraded("resume", name(l.generation), err)
+	}
+	l.damaged = nil // that was at most the end of this file
+	l.changes = &changes{file: f, seed: frameSeed(l.id, l.generation), size: last.valid.end}
+	if last.sealed { // its snapshot was never finished, and the files before that stand in for it
+		l.closeChanges()
+		l.generation++
+		l.sealed = true
 	}
 	return nil
 }

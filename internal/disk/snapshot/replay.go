@@ -47,9 +47,23 @@ func OpenLog(fs FS, dir string, id Identity) (*Log, []Record, Report, error) {
 		return nil, nil, Report{}, errors.Join(fmt.Errorf("open %s: %w", dir, err), d.unlock())
 	}
 	records := l.replay(files, &report)
-	// The process that renamed the snapshot may have been killed before it synced the directory.
-	l.based = l.intact > 0 && l.intact == l.generation && report.Former.IsZero() && len(report.Damaged) == 0 && fs.SyncDir(dir) == nil
+	// The process that renamed the last file may have been killed before it synced the directory.
+	l.based = l.mayContinue(files, &report) && fs.SyncDir(dir) == nil
+	if l.based && l.intact != l.generation {
+		l.unfinished = files[len(files)-1]
+		l.unfinished.records = nil
+	}
 	return l, records, report, nil
+}
+
+// mayContinue reports whether the files hold a whole state of this node, which further changes can follow.
+func (l *Log) mayContinue(files []*file, report *Report) bool {
+	if l.intact == 0 || report.Cut || !report.Former.IsZero() {
+		return false
+	}
+	last := files[len(files)-1]
+	isHarmful := func(d Damage) bool { return d.File != name(last.generation) || !errors.Is(d, ErrTail) }
+	return last.generation == l.generation && !slices.ContainsFunc(report.Damaged, isHarmful)
 }
 
 // file is what could be read of one generation.
@@ -60,6 +74,7 @@ type file struct {
 	records    []Record
 	changes    bool    // it is no snapshot
 	sealed     bool    // see markSealed
+	valid      extent  // of a file of changes
 	whole      bool    // no record is missing
 	damage     *Damage // nil if there is none
 }
@@ -178,8 +193,9 @@ func (f *file) fault(offset int64, err error) {
 
 // readChanges reads a file of changes, and reports whether it has any valid frame.
 func (f *file) readChanges(in *bufio.Reader, id Identity) bool {
-	records, sealed, damage, tail, found := parseChanges(in, frameSeed(id, f.generation))
+	records, valid, sealed, damage, tail, found := parseChanges(in, frameSeed(id, f.generation))
 	f.records, f.changes, f.sealed, f.whole = records, true, sealed, damage == 0
+	f.valid = valid
 	if damage > 0 {
 		f.fault(damage, ErrChecksum)
 	}

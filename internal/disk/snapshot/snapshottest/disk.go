@@ -313,6 +313,26 @@ func (d *Disk) Append(name string) (snapshot.File, error) {
 	return &file{disk: d, node: node, appends: true, synced: len(node.live)}, nil
 }
 
+// Resume implements [snapshot.AppendFS]. It counts as calls of Append and Sync.
+func (d *Disk) Resume(name string, durable, end int64) (snapshot.File, error) {
+	f, err := d.Append(name)
+	if err != nil {
+		return nil, err
+	}
+	node := d.live[name]
+	node.live = node.live[:end]
+	from := int(durable)
+	for from < min(len(node.live), len(node.durable)) && node.live[from] == node.durable[from] { // writing these again cannot tear them
+		from++
+	}
+	node.dirty = append(node.dirty, span{from, slices.Clone(node.live[from:])})
+	if err := f.Sync(); err != nil {
+		return nil, err
+	}
+	node.durable = node.durable[:end]
+	return f, nil
+}
+
 // Open implements [snapshot.FS].
 func (d *Disk) Open(name string) (io.ReadCloser, error) {
 	if err := d.call(Open); err != nil {
