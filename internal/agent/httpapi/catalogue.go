@@ -21,7 +21,8 @@ type catalogue struct {
 	node             Node
 	save             func(context.Context) error // waits until this agent's services are on disk; may be nil
 	changing         sync.Mutex                  // see apply
-	saved            atomic.Uint64               // a revision of the catalogue that is on disk
+	registering      registering
+	saved            atomic.Uint64 // a revision of the catalogue that is on disk
 }
 
 var errNoCatalogue = refuse(http.StatusNotImplemented, api.ReasonNotFound, "this agent has no catalog of services")
@@ -69,12 +70,20 @@ func (c *catalogue) change(r *http.Request, may, call func(*catalog.Catalog) err
 
 // awaitSave returns when all changes of this agent's services are on disk.
 func (c *catalogue) awaitSave(r *http.Request) error {
+	if err := c.flush(r.Context()); err != nil {
+		return Unsaved(err)
+	}
+	return nil
+}
+
+// flush is awaitSave with the error of the disk.
+func (c *catalogue) flush(ctx context.Context) error {
 	revision := c.Revision()
 	if c.save == nil || revision <= c.saved.Load() {
 		return nil
 	}
-	if err := c.save(r.Context()); err != nil {
-		return Unsaved(err)
+	if err := c.save(ctx); err != nil {
+		return err
 	}
 	c.saved.Store(revision)
 	return nil
