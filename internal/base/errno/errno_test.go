@@ -29,3 +29,12 @@ func TestOnlyARefusalToSyncADirectoryIsNoError(t *testing.T) {
 		}
 	}
 }
+
+func TestTheNumbersOfWindowsMeanAFullDiskOnlyThere(t *testing.T) {
+	for number, full := range map[syscall.Errno]bool{39: true, 112: true, 1295: true, 5: false} {
+		err := &os.PathError{Op: "write", Err: number}
+		if isFullOn("windows", err) != full || isFullOn("linux", err) {
+			t.Errorf("error %d is misread", number)
+		}
+	}
+}
