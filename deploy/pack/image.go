@@ -154,6 +154,7 @@ func imageOf(p Program, docs documents) (v1.Image, error) {
 		Config: v1.Config{
 			User: "65532:65532", Entrypoint: []string{"/usr/bin/hearsay"}, Cmd: []string{"agent"},
 			Env:          []string{"PATH=/usr/bin", "HEARSAY_DATA=/var/lib/hearsay"},
+			Volumes:      map[string]struct{}{"/var/lib/hearsay": {}},
 			ExposedPorts: map[string]struct{}{"7946/tcp": {}, "7946/udp": {}},
 			Labels: map[string]string{
 				"org.opencontainers.image.title":    "hearsay",

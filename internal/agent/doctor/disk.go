@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/base/volatile"
 )
 
 const (
@@ -95,8 +96,8 @@ func tryDirectory(dir string) DiskResult {
 		}
 		return DiskResult{api.ProblemDiskFailing, "cannot be written (" + err.Error() + ")"}
 	}
-	if InMemory(dir) {
-		return DiskResult{api.ProblemDataInMemory, "is on a file system in memory"}
+	if place := volatile.Of(dir); place != volatile.None {
+		return DiskResult{api.ProblemDataInMemory, "is " + string(place)}
 	}
 	largest := int64(0)
 	for _, f := range files {
@@ -138,7 +139,7 @@ func (r DiskResult) Findings(name string) []api.Finding {
 	case "":
 		return nil
 	case api.ProblemDataInMemory:
-		remedy = "Move it to a disk, or use --data off."
+		remedy = "Move it to a disk or a volume, or use --data off."
 	case api.FindingDiskLow:
 		remedy = "Free some space, or the next snapshot may fail."
 	case api.FindingNotTried:
