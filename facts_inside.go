@@ -27,6 +27,7 @@ func (inside) With(f Facts, o kv.Options) Facts {
 	if o.Wait != nil {
 		o.Wait.Replica, f.wait = f.replica, o.Wait
 	}
+	f.restores = f.restores || o.Restores
 	f.byValue = f.byValue || o.ByValue
 	f.awaited = cmp.Or(o.Awaited, f.awaited)
 	f.unsaved = f.unsaved || o.Unsaved || o.Wait != nil

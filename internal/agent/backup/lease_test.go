@@ -1,6 +1,8 @@
 package backup
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -61,4 +63,46 @@ func TestARestoreLeavesAloneALeaseThatBeginsMeanwhile(t *testing.T) {
 	}
 	c.wantLease("after its write was planned", "saved")
 	c.wantLease("after its deletion was planned", "later")
+}
+
+func TestARestoreInRunsSkipsOnlyTheKeysThatAreLeasedByThen(t *testing.T) {
+	const keys = 300 // several runs, and several turns of the node in each
+	c := newCluster(t, 1)
+	key := func(i int) string { return fmt.Sprintf("key-%03d", i) }
+	for i := range keys {
+		c.must(c.facts(0).Put(t.Context(), key(i), strings.Repeat("v", 50)))
+	}
+	c.must(c.facts(0).Counter(key(100)).Add(t.Context(), 5)) // it ends a run
+	b, err := Read(strings.NewReader(c.backup()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c = newCluster(t, 2)
+	leased, applies, steps := []int{0, 1, 63, 64, 100, keys - 1}, false, 0
+	plan := NewPlan(c.facts(0).Snapshot(), b.Entries, c.now(), func(string) bool { return false }, func() {
+		if !applies {
+			return
+		}
+		steps++
+		if steps == 1 { // the first run has been written
+			c.lease(key(keys - 2))
+		}
+	})
+	for _, i := range leased {
+		c.lease(key(i))
+	}
+	applies = true
+	if err := plan.Apply(t.Context(), c.facts(0), c.now); err != nil || steps != keys+1 {
+		t.Fatalf("%d entries: %v", steps, err)
+	}
+	c.Advance(time.Second)
+	for i := range keys {
+		f, found := c.facts(1).Get(key(i))
+		if want := slices.Contains(leased, i) || i == keys-2; !found || f.Leased != want || (f.Value == "live") != want {
+			t.Errorf("%s is %+v", key(i), f)
+		}
+	}
+	if got := c.facts(1).Counter(key(100)).Value(); got != 5 {
+		t.Errorf("the counter is %d", got)
+	}
 }

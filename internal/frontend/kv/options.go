@@ -20,6 +20,8 @@ type Options struct {
 
 	// Before makes DeleteBelow spare the values that were written at or after that time.
 	Before time.Time
+	// Restores gives writes the limits of AddEntry, and makes PutAll skip the keys whose values have a lease.
+	Restores bool
 	// Unsaved makes writes return without waiting for any disk. The caller ends a [Wait] after its last write instead.
 	Unsaved bool
 	// Wait implies Unsaved. It gets the replica of the facts, and a write begins it.
