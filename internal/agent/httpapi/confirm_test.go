@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -11,8 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
+	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 )
 
@@ -212,4 +215,35 @@ func TestAnImportOfEqualValuesWinsOverAnEarlierWriteBehindAPartition(t *testing.
 			}
 		})
 	}
+}
+
+func TestTheWarningOfAWriteNamesOnlyMembersThatTheTokenMayRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cut atomic.Bool
+		cfg := threeAgents(t, &cut)[0].cfg
+		cfg.Tokens = tokens.New(tokens.Config{
+			Node: cfg.Node.(*hearsay.Node), Mode: tokens.Enforce, Logger: discard, Loaded: func() error { return nil },
+			Save: func(context.Context) error { return nil },
+		})
+		go cfg.Tokens.Run(t.Context())
+		s, a := New(cfg), &ruled{t: t, store: cfg.Tokens}
+		defer s.cancel()
+		time.Sleep(10 * time.Second)
+		const writes = `key_prefix "" { policy = "write" } `
+		wants := map[string]string{
+			a.holderOf(writes + `node "n2" { policy = "read" }`).secret: "yet: 1 that the token may not read",
+			a.holderOf(writes + `node "n3" { policy = "read" }`).secret: "yet: n3",
+		}
+		cut.Store(true)
+		for secret, want := range wants {
+			for _, write := range keyWrites {
+				for _, query := range []string{"", "copies=1&"} {
+					w, warnings, _ := timed(t, s, write.request+query+"token="+secret, write.body)
+					if !strings.Contains(warnings, want) || strings.Contains(warnings, "n3") != strings.Contains(want, "n3") {
+						t.Errorf("%s%s: %d %q", write.request, query, w.Code, warnings)
+					}
+				}
+			}
+		}
+	})
 }

@@ -154,3 +154,24 @@ func checkLiveStream(t *testing.T, a *ruled, token string) {
 		}
 	}
 }
+
+// Any client can send the header, so it must decide nothing but the status of a refusal.
+func TestTheHeaderOfTheDashboardOpensNothingToOtherHosts(t *testing.T) {
+	a := ruledAgent(t, "a", tokens.Off, nil)
+	cfg := Config{Node: a.node, Agent: newFake(), Metrics: http.NotFoundHandler(), Logger: discard}
+	for name, s := range map[string]*Server{
+		"without a token": New(cfg),
+		"with a token":    a.server,
+		"that logs ACLs":  ruledAgent(t, "b", tokens.Log, nil).server,
+	} {
+		for _, request := range []string{"GET /v1/kv/db", "GET /v1/kv/?keys", "GET /v1/hearsay/kv", "GET /v1/hearsay/kv/keys", "GET /v1/hearsay/kv/backup", "PUT /v1/kv/db"} {
+			method, path, _ := strings.Cut(request, " ")
+			r, w := from(outsider, method, path), httptest.NewRecorder()
+			r.Header.Set(dashboardHeader, "1")
+			s.ServeHTTP(w, r)
+			if w.Code != http.StatusForbidden && w.Code != http.StatusUnauthorized {
+				t.Errorf("%s at an agent %s: %d %s", request, name, w.Code, w.Body)
+			}
+		}
+	}
+}
