@@ -8,6 +8,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/core/copies"
 	"github.com/hearsay-gossip/hearsay/internal/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -129,5 +130,33 @@ func TestALenientWaitPrefersAFarZoneAndTakesOneRoundTrip(t *testing.T) {
 			t.Fatalf("write %d without the far zone took %v: %+v", i, took, wait)
 		}
 		lab.Advance(250 * time.Millisecond)
+	}
+}
+
+func TestASlowMemberIsNotAskedForTheSecondDisk(t *testing.T) {
+	testsize.Medium(t)
+	t.Parallel()
+	for _, path := range []sim.Path{{Delay: 300 * time.Millisecond}, {Queue: 300 * time.Millisecond}} {
+		for _, fromStart := range []bool{false, true} {
+			for slow := 1; slow < 3; slow++ {
+				requests := &saveRequests{to: make(map[int]int)}
+				lab := sim.New(t, sim.Options{Nodes: 3, KeepDisk: true, Meddle: requests})
+				if !fromStart {
+					lab.Advance(10 * time.Second)
+					writeLeniently(t, lab)
+				}
+				lab.SetPath([]int{slow}, sim.Span(0, 3), path)
+				lab.Advance(30 * time.Second)
+				clear(requests.to)
+				for range 20 {
+					if wait, _ := writeLeniently(t, lab); wait.Disks != 2 {
+						t.Fatalf("%+v", wait)
+					}
+				}
+				if requests.to[slow] > 0 {
+					t.Errorf("%+v at node %d, from the start %t: the writes have asked %v", path, slow, fromStart, requests.to)
+				}
+			}
+		}
 	}
 }

@@ -2,10 +2,12 @@ package sim_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -74,5 +76,25 @@ func TestAHandlerThatDeletesWhatItSeesDoesNotWakeItselfAtAStaleNode(t *testing.T
 	lab.Advance(time.Second)
 	if calls != 2 {
 		t.Errorf("a write and its deletion have caused %d calls", calls)
+	}
+}
+
+func TestDeletionsOfAbsentKeysDoNotWaitForASlowMember(t *testing.T) {
+	testsize.Medium(t)
+	t.Parallel()
+	lab := sim.New(t, sim.Options{Nodes: 5})
+	lab.Advance(15 * time.Second)
+	for i := range 400 { // node 1 stops for 300 ms at a time, as under a CPU quota
+		at := time.Duration(i) * 330 * time.Millisecond
+		lab.After(at, func() { lab.Pause(1) })
+		lab.After(at+300*time.Millisecond, func() { lab.Resume(1) })
+	}
+	began := lab.Now()
+	for i := range 80 {
+		must(t, done(lab.Node(0).Facts("").Delete(t.Context(), fmt.Sprint("absent", i))))
+		lab.Advance(50 * time.Millisecond)
+	}
+	if took := lab.Now() - began; took > 8*time.Second {
+		t.Errorf("80 deletions, 50 ms apart, took %v", took)
 	}
 }

@@ -12,6 +12,7 @@ import (
 type Congestion interface {
 	Overall() congestion.RoundTrip
 	Pace(now member.Time, id member.NodeID) congestion.Pace
+	Shortest(id member.NodeID) time.Duration
 	Timeout(now member.Time, id member.NodeID) (time.Duration, bool)
 	Spend(now member.Time, w congestion.Work) bool
 }

@@ -73,7 +73,7 @@ func (w *Writer) spreadOut(now member.Time, wait *Wait) (pending bool) {
 	if len(z.covered) >= wanted || !w.cfg.Writes.Sent(wait.Dot.Seq) {
 		return true
 	}
-	for _, id := range w.candidates(wait) { // suspects come last, when the usable zones are covered
+	for _, id := range w.candidates(now, wait) { // suspects come last, when the usable zones are covered
 		zone := w.cfg.Zone(id)
 		isNew := slices.Contains(z.usable, zone) && !slices.Contains(z.covered, zone)
 		if isNew && len(z.covered) < wanted && w.isWorthAsking(now, wait, id, member.Alive) {

@@ -3,6 +3,7 @@ package confirm
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/core/congestion"
 	"github.com/hearsay-gossip/hearsay/internal/core/effect"
 	"github.com/hearsay-gossip/hearsay/internal/core/swim"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -53,6 +54,10 @@ func (r *reach) add(now member.Time, c *Check) {
 		c.End(doubtful)
 		return
 	}
+	if r.hasSlowMember(now) { // writes do not wait for it, so a check must not either
+		c.End(true)
+		return
+	}
 	r.queued = append(r.queued, c)
 	r.ask(now)
 }
@@ -61,6 +66,15 @@ func (r *reach) add(now member.Time, c *Check) {
 func (r *reach) missesSome() bool {
 	for id, state := range r.swim.Others() {
 		if state != member.Alive || r.coverage.isLaggard(id) {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *reach) hasSlowMember(now member.Time) bool {
+	for id := range r.swim.Others() {
+		if r.control.Pace(now, id) == congestion.Slow {
 			return true
 		}
 	}
