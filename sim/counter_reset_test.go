@@ -9,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -224,4 +225,33 @@ func TestAResetFreesTheKeysOfAnIdleCounter(t *testing.T) {
 	lab.Advance(time.Minute)
 	must(t, done(lab.Node(0).Facts("").On(hearsay.Terms{NoSync: true}).Counter("hits").Reset(t.Context())))
 	requireNoKeys(t, lab)
+}
+
+func TestAResetRemovesTheOldTotalOfAWriterWithABacklog(t *testing.T) {
+	testsize.Medium(t)
+	t.Parallel()
+	for _, c := range []struct {
+		keys, size int
+		link       sim.Link
+	}{{1000, 2000, sim.Link{}}, {8, 400 << 10, sim.Link{}}, {1000, 2000, sim.Link{Bandwidth: 10e6 / 8}}} {
+		lab := sim.New(t, sim.Options{Nodes: 3, Seed: 1})
+		lab.SetPath(sim.Span(0, 1), sim.Span(1, 3), sim.Path{Delay: 5 * time.Millisecond})
+		lab.SetLink(0, c.link)
+		must(t, done(hitsAt(lab, 0).Add(t.Context(), 1_000_000)))
+		lab.Advance(15 * time.Second)
+		for i := range c.keys {
+			must(t, done(lab.Node(0).Facts("").Put(t.Context(), fmt.Sprint("key", i), strings.Repeat("v", c.size))))
+		}
+		must(t, done(hitsAt(lab, 0).Add(t.Context(), 1)))
+		must(t, done(hitsAt(lab, 1).Reset(t.Context())))
+		lab.Advance(time.Minute)
+		for i := range lab.Len() {
+			if got := hitsAt(lab, i).Value(); got > 1 {
+				t.Errorf("%+v: node %d counts %d", c, i, got)
+			}
+		}
+		if hitsAt(lab, 2).Value() == 1 {
+			requireLastingOffset(t, lab)
+		}
+	}
 }

@@ -215,6 +215,8 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		in.Dot, in.Err = m.erase(now, in)
 	case *CheckReach:
 		m.checkReach(now, (*confirm.Check)(in))
+	case *AwaitWriters:
+		m.confirm.Flush(now, (*confirm.Flush)(in))
 	case *Confirm:
 		m.copies.Release()
 		m.confirm.Add(now, (*confirm.Wait)(in))

@@ -16,3 +16,9 @@ func (m *Machine) checkReach(now Time, check *confirm.Check) {
 	}
 	m.confirm.Check(now, check)
 }
+
+// AwaitWriters waits until this node shows all writes that some members have made so far; see [confirm.Flush]. The
+// machine keeps the input until it sets Done, in this step or a later one.
+type AwaitWriters confirm.Flush
+
+func (*AwaitWriters) input() {}

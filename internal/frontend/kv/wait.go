@@ -95,6 +95,12 @@ func (w *Wait) begin(m Machine, step func(core.Input)) {
 // of the root package would then compile its generic code.
 func machineOf(m Machine) *core.Machine { return m.(*core.Machine) }
 
+// IsOtherLive reports whether an ID is that of another member which is alive or suspect.
+func IsOtherLive(m Machine, id member.NodeID) bool {
+	v, known := machineOf(m).Lookup(id)
+	return known && !v.Claim.State.Gone() && id != m.SharedDot().Origin
+}
+
 // End waits for the result. Whatever that is, the writes are in effect.
 func (w *Wait) End(ctx context.Context) Result {
 	forDisks := ctx

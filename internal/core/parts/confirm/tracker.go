@@ -37,6 +37,7 @@ type Tracker struct {
 	inquiry  inquiry
 	waits    confirmations
 	reach    reach
+	flushes  flushes
 	hurry    func()
 	facts    *facts.Store
 
@@ -53,6 +54,7 @@ func New(cfg Config) *Tracker {
 	}
 	t.waits = confirmations{swim: cfg.Swim, broadcasts: cfg.Broadcasts, control: cfg.Control, coverage: &t.coverage, inquiry: &t.inquiry}
 	t.reach = reach{swim: cfg.Swim, control: cfg.Control, coverage: &t.coverage, probe: cfg.Probe}
+	t.flushes = flushes{topic: cfg.Topic, broadcasts: cfg.Broadcasts, control: cfg.Control}
 	return t
 }
 
@@ -66,6 +68,9 @@ func (t *Tracker) Add(now member.Time, w *Wait) {
 
 // Check begins a check. It may end at once.
 func (t *Tracker) Check(now member.Time, c *Check) { t.reach.add(now, c) }
+
+// Flush begins a flush. It may end at once.
+func (t *Tracker) Flush(now member.Time, f *Flush) { t.flushes.add(now, f) }
 
 // OnWrite notes a write of this node, which waits to be broadcast, and its size.
 func (t *Tracker) OnWrite(now member.Time, seq uint64, bytes int) {
@@ -92,6 +97,7 @@ func (t *Tracker) OnBroadcastEvent(now member.Time, e *effect.Event) {
 		t.inquiry.onQuestion(now, e)
 	case effect.QueryAnswered:
 		t.inquiry.onAnswer(now, e)
+		t.flushes.onAnswer(e)
 	}
 }
 
@@ -154,6 +160,7 @@ func (t *Tracker) Review(now member.Time) (changed bool) {
 func (t *Tracker) Inquire(now member.Time) {
 	t.inquiry.tick(now)
 	t.reach.tick(now)
+	t.flushes.tick(now)
 }
 
 // Tick ends the waits whose time is over, and finds out who holds up the others.
@@ -161,13 +168,14 @@ func (t *Tracker) Tick(now member.Time) { t.waits.tick(now) }
 
 // Deadline returns when Inquire, Tick or Review has something to do.
 func (t *Tracker) Deadline() member.Time {
-	return min(t.inquiry.due(), t.waits.deadline(), t.reach.deadline())
+	return min(t.inquiry.due(), t.waits.deadline(), t.reach.deadline(), t.flushes.deadline())
 }
 
 // Reset begins a new epoch of this node, in which its writes are numbered anew. All waits end.
 func (t *Tracker) Reset(now member.Time) {
 	t.waits.reset(now)
 	t.reach.giveUp()
+	t.flushes.endAsking()
 	t.coverage.reset()
 	t.inquiry.reset()
 }
