@@ -20,7 +20,9 @@ import (
 
 type kvExportCmd struct {
 	connection
-	Start string `arg:"" optional:"" help:"Include only keys with this prefix (default: all keys)."`
+	Partial     bool   `help:"Accept an incomplete export: one from a stale agent, or one without the keys that your token may not read or that are in etcd."`
+	WithoutEtcd bool   `env:"HEARSAY_WITHOUT_ETCD" help:"Accept an export that lacks only the keys in etcd."`
+	Start       string `arg:"" optional:"" help:"Include only keys with this prefix (default: all keys)."`
 }
 
 // Help is shown below the line of the command.
@@ -35,7 +37,7 @@ func (c *kvExportCmd) Run(t *terminal) error {
 	}
 	err := spool.Output(t.ctx, t.stdout, func(out io.Writer) error {
 		return c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) error {
-			return cl.Export(ctx, c.Start, &pacedOutput{out, p})
+			return cl.ExportWithout(ctx, c.Start, client.Omissions{Any: c.Partial, Etcd: c.WithoutEtcd}, &pacedOutput{out, p})
 		})
 	})
 	if err != nil {

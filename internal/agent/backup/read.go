@@ -36,14 +36,6 @@ const (
 	shareMax = 64
 )
 
-// The beginnings of the warnings with which an agent says that a backup is incomplete.
-const (
-	// Lacks is about records that the token may not read, and about writes that a stale agent has missed.
-	Lacks = "the backup has no"
-	// LacksEtcd is about the keys in etcd, which an operator may back up in another way.
-	LacksEtcd = "the backup leaves out the keys below"
-)
-
 // ErrInvalid is wrapped by the errors of [Read] that are about the content.
 var ErrInvalid = errors.New("invalid backup")
 

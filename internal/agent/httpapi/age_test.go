@@ -144,6 +144,9 @@ func TestEachReadOfReplicatedDataHasAnAgeAndObeysItsLimit(t *testing.T) {
 			{7 * time.Second, "max_stale=1m", "public, Max-Age=6", "Cache-Control allows 6s"},
 		} {
 			age.set(c.age)
+			if strings.Contains(e.params, "partial") { // a stale agent refuses a backup without it
+				c.query += "&partial"
+			}
 			got := a.head(master, e.method, path+"?"+c.query, c.cacheControl)
 			refused := got.status == http.StatusInternalServerError
 			if want := readsReplicated(&e) && c.refusedBy != ""; refused != want {
@@ -162,7 +165,12 @@ func TestEachReadOfReplicatedDataHasAnAgeAndObeysItsLimit(t *testing.T) {
 		{master, "GET", "/v1/kv/k?max_stale=soon", "", 400, "invalid max_stale"},
 		{master, "PUT", "/v1/kv/k?consistent", "v", 200, "true"},
 	})
-	if got := a.do(master, "GET", "/v1/hearsay/kv/backup", ""); !strings.Contains(got.header.Get(api.ProblemHeader), "7s old") {
+	a.check([]step{
+		{master, "GET", "/v1/hearsay/kv/backup", "", 500, `"stale"`},
+		{master, "GET", "/v1/hearsay/kv", "", 500, `"stale"`},
+		{master, "GET", "/v1/hearsay/kv?partial", "", 200, `"k"`},
+	})
+	if got := a.do(master, "GET", "/v1/hearsay/kv/backup?partial", ""); !strings.Contains(got.header.Get(api.ProblemHeader), "7s old") {
 		t.Errorf("an old backup has no warning: %+v", got)
 	}
 }

@@ -79,17 +79,26 @@ func TestANameThatWasAQueryNeverAnswersWithItsService(t *testing.T) {
 	}
 }
 
-func TestABackupAndAnExportSayWhatTheTokenMayNotRead(t *testing.T) {
+func TestABackupAndAnExportLeaveOutWhatTheTokenMayNotReadOnlyIfAskedTo(t *testing.T) {
 	t.Parallel()
 	a := ruledAgent(t, "a", tokens.Enforce, nil)
 	a.must("PUT", "/v1/kv/secret", "1")
 	all := a.holderOf(`key_prefix "" { policy = "write" } node_prefix "" { policy = "write" } service_prefix "" { policy = "write" }`)
 	some := a.holderOf(`key_prefix "app/" { policy = "read" }`)
-	partial := a.do(all.secret, "GET", "/v1/hearsay/kv/backup", "")
+	a.check([]step{
+		{all.secret, "GET", "/v1/hearsay/kv/backup", "", 403, "has no policies and tokens"},
+		{all.secret, "GET", "/v1/hearsay/kv/backup?without-etcd", "", 403, "--partial"},
+		{all.secret, "GET", "/v1/hearsay/kv/backup?partial=false", "", 403, "!entries"},
+		{all.secret, "HEAD", "/v1/hearsay/kv/backup", "", 403, ""},
+		{all.secret, "GET", "/v1/hearsay/kv", "", 200, "secret"},
+		{some.secret, "GET", "/v1/hearsay/kv", "", 403, "may not read"},
+		{some.secret, "GET", "/v1/hearsay/kv?prefix=app/", "", 200, "[]"},
+	})
+	partial := a.do(all.secret, "GET", "/v1/hearsay/kv/backup?partial", "")
 	if len(partial.header.Values(api.ProblemHeader)) != 2 || strings.Contains(partial.text, all.accessor) {
 		t.Errorf("backup: %+v", partial)
 	}
-	if export := a.do(some.secret, "GET", "/v1/hearsay/kv", ""); !strings.Contains(export.header.Get(api.ProblemHeader), "incomplete") {
+	if export := a.do(some.secret, "GET", "/v1/hearsay/kv?partial", ""); !strings.Contains(export.header.Get(api.ProblemHeader), "may not read") {
 		t.Errorf("export: %+v", export)
 	}
 	whole := a.must("GET", "/v1/hearsay/kv/backup", "")

@@ -183,7 +183,7 @@ func TestNoEndpointSilentlyMissesStoredKeys(t *testing.T) {
 	a.wakes("GET kv/?keys", func() { a.want("PUT kv/b", "", "^200") }, `"b"`)
 	a.wakes("GET kv/?keys", func() { a.want("PUT kv/l/b", "", yes) }, `"l/b"`)
 	const warned = `^200.*leaves out the keys below "l/"`
-	for _, request := range []string{"GET hearsay/kv", "GET hearsay/kv/keys", "GET hearsay/kv/backup", "HEAD hearsay/watch"} {
+	for _, request := range []string{"GET hearsay/kv?without-etcd", "GET hearsay/kv/keys", "GET hearsay/kv/backup?without-etcd", "HEAD hearsay/watch"} {
 		if body := a.want(request, "", warned).body; strings.Contains(body, `"l/`) {
 			t.Errorf("%s: %s", request, body)
 		}

@@ -171,7 +171,9 @@ func TestAgentWorksAndRefusesBadRequestsWhileEtcdIsDown(t *testing.T) {
 		{"GET hearsay/watch?key=l/k", "", "^400.*etcd"},
 		{"GET hearsay/kv/keys?prefix=l/", "", "^400.*etcd"},
 		{"GET hearsay/kv/keys?prefix=l/&merged", "", `^200 \[\]$`},
-		{"GET hearsay/kv/backup", "", "^200.*etcd"},
+		{"GET hearsay/kv/backup", "", "^409.*etcd"},
+		{"GET hearsay/kv", "", "^409.*etcd"},
+		{"GET hearsay/kv/backup?without-etcd", "", "^200.*etcd"},
 	} {
 		a.want(c[0], c[1], c[2])
 	}
