@@ -3,10 +3,12 @@ package httpapi
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 )
 
@@ -99,6 +101,36 @@ func (c checkReader) instance(i *catalog.Instance) catalog.Instance {
 	shown := *i
 	shown.Checks = c.checks(i.Checks)
 	return shown
+}
+
+// externalNodes is a set of the names of external nodes.
+type externalNodes map[string]bool
+
+// nodesWithHiddenSecrets returns the nodes that a backup must leave out for the client of a request. To leave out
+// only their checks would make their services pass after a restore.
+func (b *backend) nodesWithHiddenSecrets(r *http.Request) externalNodes {
+	reader := checkReader{callerOf(r), b.writeScope(r)}
+	if reader.scope == writesAll || b.cfg.Catalog == nil {
+		return nil
+	}
+	nodes := make(externalNodes)
+	checks, _ := b.catalogue.Checks()
+	for _, k := range checks {
+		if reader.hides(k) {
+			nodes[k.Node] = true
+		}
+	}
+	return nodes
+}
+
+// hasKey reports whether a key of the KV store belongs to one of the nodes.
+func (n externalNodes) hasKey(key string) bool {
+	key, isBelow := strings.CutPrefix(key, catalog.ExternalPrefix+"/")
+	if !isBelow || !services.IsExternalKey(key) {
+		return false
+	}
+	name, _ := services.ExternalOf(key)
+	return n[name]
 }
 
 // hasSecrets reports whether a definition has anything that [withoutSecrets] removes.

@@ -128,3 +128,19 @@ func TestAnotherDatacenterShowsSecretsOnlyToItsToken(t *testing.T) {
 		}
 	}
 }
+
+func TestABackupHasTheSecretsOfChecksOnlyForATokenThatMayChangeThem(t *testing.T) {
+	const backup = "/v1/hearsay/kv/backup"
+	a := ruledAgent(t, "a", tokens.Enforce, nil)
+	reader := a.holderOf(`node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }
+		key_prefix "" { policy = "read" } query_prefix "" { policy = "read" } acl = "read"`).secret
+	a.must("PUT", "/v1/catalog/register", `{"Node": "nas", "Address": "192.0.2.2", "Check": {"Name": "k", "Definition": {"HTTP": "http://nas/ping"}}}`)
+	a.check([]step{{reader, "GET", backup, "", 200, "nas/ping"}})
+	a.registerSecrets()
+	a.check([]step{
+		{master, "GET", backup, "", 200, "web-s3cret"},
+		{reader, "GET", backup, "", 403, "whose checks have secrets"},
+		{reader, "GET", backup + "?partial", "", 200, "nas/ping"},
+		{reader, "GET", backup + "?partial", "", 200, "!hearsay/nodes/db/"},
+	})
+}
