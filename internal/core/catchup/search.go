@@ -19,6 +19,8 @@ type Seeds struct {
 	Listed bool
 	// Local is set if it is there only as 127.0.0.1 or ::1, which no other host can have as its seed.
 	Local bool
+	// Remote is set if a configured seed is written as anything but a loopback address or localhost.
+	Remote bool
 	// Lookup is the worst result among the configured seeds.
 	Lookup Lookup
 }
@@ -43,9 +45,10 @@ func (l Lookup) isNameless() bool { return l == ListEmpty || l == NameAbsent }
 
 // Found is what has become of the seeds and the former peers of a node.
 type Found struct {
-	// Listed, Local and Lookup: see [Seeds].
+	// Listed, Local, Remote and Lookup: see [Seeds].
 	Listed bool
 	Local  bool
+	Remote bool
 	Lookup Lookup
 	// Seeded: a configured seed other than the node has an address, or may have one.
 	Seeded bool
@@ -86,6 +89,9 @@ type Search struct {
 func (s *Search) Expect(former []member.Name, until member.Time) {
 	s.former, s.counts, s.until = former, former != nil, until
 }
+
+// Former returns the names of the members of the last run. The caller must not change the slice.
+func (s *Search) Former() []member.Name { return s.former }
 
 // HasFormer reports whether the node had members in its last run.
 func (s *Search) HasFormer() bool { return len(s.former) > 0 }
@@ -178,6 +184,7 @@ func (s *Search) Found(known iter.Seq[census.Member]) Found {
 	return Found{
 		Listed:  s.seeds.Listed,
 		Local:   s.seeds.Local,
+		Remote:  s.seeds.Remote,
 		Lookup:  s.seeds.Lookup,
 		Seeded:  unresolved || len(s.seeds.Addrs) > len(s.seeds.Remembered),
 		Met:     s.met,

@@ -10,6 +10,7 @@ package census
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -33,6 +34,9 @@ type Node interface {
 	Absent() (absent []Member, present int, hasPeers bool)
 	// Expected returns the fields of a [Count] about nodes that are not in the member table yet.
 	Expected() (unmet []member.Name, unanswered bool)
+	// Arrivals returns how many members, with this node and those that are gone, have first joined after a time. A
+	// restart is no arrival.
+	Arrivals(after member.Time) int
 	IsAlive(id member.NodeID) bool
 	// Sample returns some other members that are present; all of them if there are no more than that.
 	Sample(most int) []member.NodeID
@@ -69,8 +73,9 @@ type Census struct {
 	period time.Duration // of probes
 	window time.Duration // the longest time that the members behind one partition take to be found missing
 
-	call rollCall
-	last Count
+	call   rollCall
+	last   Count
+	absent []Member // of the last count, if any member was missing
 }
 
 // New returns the census of a node that knows only itself.
@@ -82,6 +87,14 @@ func New(node Node, probePeriod, suspicionMax time.Duration) *Census {
 
 // Last returns the last count.
 func (c *Census) Last() Count { return c.last }
+
+// AbsentSince returns since when a member was absent at the last count. It knows that only while some member is missing.
+func (c *Census) AbsentSince(id member.NodeID) (since member.Time, wasAbsent bool) {
+	if i := slices.IndexFunc(c.absent, func(m Member) bool { return m.ID == id }); i >= 0 {
+		return c.absent[i].Since, true
+	}
+	return 0, false
+}
 
 // Take counts the members.
 func (c *Census) Take() Count {

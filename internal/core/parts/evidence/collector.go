@@ -78,7 +78,8 @@ type Collector struct {
 	pinger   member.NodeID // the sender of the last ping
 	differed member.NodeID // the last peer whose ping had another root, until its digest comes
 
-	members int // in the table, as of the last step
+	members     int                   // in the table, as of the last step
+	earlierRuns map[member.NodeID]run // see noteRestart
 	// refusing are the addresses whose hosts have refused streams since this node last heard anybody.
 	refusing map[netip.AddrPort]bool
 	last     bool   // see isLast; as of the last step
@@ -117,7 +118,10 @@ func (c *Collector) OnEvents(now member.Time) {
 	changed := c.swim.Len() != c.members // members that died long ago are added without an event
 	for i := range c.out.Events {
 		e := &c.out.Events[i]
-		changed = changed || e.Claim.State.Valid()
+		if e.Claim.State.Valid() {
+			changed = true
+			c.noteRestart(now, e)
+		}
 		accuses := (e.Kind == effect.MemberAccused || e.Kind == effect.MemberSuspected) && e.By == c.id
 		if accuses && c.swim.Health() > 0 && !c.swim.Busy(now, e.ID) && !c.swim.Isolated(now) && c.control.State(now) < congestion.Overloaded {
 			c.ledger.OnProbeFailed(now)
