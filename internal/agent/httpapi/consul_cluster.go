@@ -21,9 +21,12 @@ func (h *consulCluster) peers(w http.ResponseWriter, r *http.Request) error {
 	return ok(w, peers)
 }
 
-// leader returns the address of this agent. Clients ask for the leader to find out whether
-// the cluster works, and every agent can answer all requests.
+// leader returns the address of this agent, or nothing while the agent is not ready. Clients wait for a leader to
+// find out whether the cluster works, and every ready agent can answer all requests.
 func (h *consulCluster) leader(w http.ResponseWriter, _ *http.Request) error {
+	if h.agent.Ready() != nil {
+		return ok(w, "")
+	}
 	return ok(w, h.node.Self().Addr.String())
 }
 
