@@ -387,7 +387,7 @@ func TestPeersAreKeptUntilTheClusterIsFound(t *testing.T) {
 	stop(t, a)
 	cfg.Seeds = nil
 	b = start(t, cfg)
-	if err := (surface{b}).Ready(); !errors.Is(err, hearsay.ErrAlone) {
+	if err := (surface{b}).Ready(); !errors.Is(err, hearsay.ErrAlone) || strings.Contains(err.Error(), "seed") {
 		t.Errorf("ready although no peer is there: %v", err)
 	}
 	stop(t, b)

@@ -38,7 +38,7 @@ func (a *Agent) startDoctor(node *hearsay.Config) {
 	a.seeds.Store(&seeds)
 	resolver := node.Resolver
 	a.doctor = &doctor.Doctor{
-		Node: a.node, Disk: doctor.NewDisk(a.cfg.DataDir), Try: a.trials(node),
+		Node: withMissing{a.node}, Disk: doctor.NewDisk(a.cfg.DataDir), Try: a.trials(node),
 		Seeds:         func(ctx context.Context) []doctor.Seed { return resolveSeeds(ctx, resolver, *a.seeds.Load(), false) },
 		Problems:      func() []api.AgentProblem { return a.listProblems(true) },
 		InMaintenance: a.inMaintenance(),

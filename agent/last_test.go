@@ -17,18 +17,20 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
-func TestOnlyTheLastAgentOfAClusterTrustsItsStoredTokens(t *testing.T) {
+func TestARestartedAgentTrustsItsStoredTokensOnlyIfNoPeerCanHaveGoneOn(t *testing.T) {
 	testsize.Slow(t)
 	for _, c := range []struct {
 		name, peer, seed string // peer is the state in which the agent has last seen its peer
 		strict, trusts   bool
 		waitsFor         error
 	}{
-		{name: "last", peer: "left", seed: "b.example", waitsFor: door.ErrNoName, trusts: true},
-		{name: "strict-ready", peer: "left", seed: "b.example", waitsFor: door.ErrNoName, strict: true},
-		{name: "the seed has an address", peer: "left", waitsFor: door.ErrNoSeed},
-		{name: "the peer has crashed", peer: "dead", seed: "b.example", waitsFor: door.ErrPeers},
-		{name: "the peer stopped later", peer: "alive", seed: "b.example", waitsFor: door.ErrPeers},
+		{name: "the peer was removed", peer: "removed", seed: "b.example", waitsFor: door.ErrNoName, trusts: true},
+		{name: "the peer was retired", peer: "retired", seed: "b.example", waitsFor: door.ErrNoName, trusts: true},
+		{name: "strict-ready", peer: "retired", seed: "b.example", waitsFor: door.ErrNoName, strict: true},
+		{name: "the seed has an address", peer: "retired", waitsFor: door.ErrNoSeed},
+		{name: "the peer stopped first", peer: "left", seed: "b.example", waitsFor: door.ErrUnconfirmed},
+		{name: "the peer has crashed", peer: "dead", seed: "b.example", waitsFor: door.ErrUnconfirmed},
+		{name: "the peer stopped later", peer: "alive", seed: "b.example", waitsFor: door.ErrUnconfirmed},
 		{name: "it never had a peer", seed: "b.example", waitsFor: door.ErrNoName},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -58,21 +60,35 @@ func TestOnlyTheLastAgentOfAClusterTrustsItsStoredTokens(t *testing.T) {
 			must(token, err)
 			must(a.node.Facts("").Put(ctx, "mode", "on"))
 
-			b := start(t, config("b", cfg.SecretDir))
+			peerCfg := config("b", cfg.SecretDir)
+			peerCfg.DataDir = t.TempDir()
+			b := start(t, peerCfg)
 			cfg.Seeds, cfg.StrictReady = []string{gossipOf(b)}, c.strict
 			if c.peer != "" {
 				must(b.node.Join(ctx, gossipOf(a)))
 				must(nil, b.node.WaitReady(ctx))
-				if c.peer == "left" {
+				state := c.peer
+				switch c.peer {
+				case "removed":
+					must(clientOf(t, b).Leave(ctx))
+					state = "left"
+				case "left", "retired":
 					must(b.node.Leave(ctx))
+					state = "left"
 				}
 				if c.peer != "alive" {
 					stop(t, b)
 				}
 				pollUntil(ctx, t, func() bool {
 					m, _ := a.node.LookupID(b.node.Self().ID)
-					return m.State.String() == c.peer
+					return m.State.String() == state
 				})
+				if c.peer == "retired" {
+					must(nil, a.node.Retire(ctx, "b"))
+				}
+				if c.peer == "removed" { // the agent does that by itself, but perhaps not before the stop below
+					a.retireIfRemoved(b.node.Self())
+				}
 			}
 			stop(t, a)
 			stop(t, b)
@@ -89,6 +105,9 @@ func TestOnlyTheLastAgentOfAClusterTrustsItsStoredTokens(t *testing.T) {
 				}
 				if _, err := a.tokens.Resolve("unknown"); !errors.Is(err, tokens.ErrLoading) {
 					t.Errorf("an unknown token: %v", err)
+				}
+				if errors.Is(c.waitsFor, door.ErrUnconfirmed) && (surface{a}).Ready() == nil {
+					t.Error("the agent is ready")
 				}
 				if c.trusts {
 					must(as(a, token.SecretID).Value(ctx, "mode"))

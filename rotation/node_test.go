@@ -48,7 +48,7 @@ func startPrograms(t *testing.T, size int, readOnly bool) []*program {
 		p.start()
 		all = append(all, p)
 	}
-	time.Sleep(10 * time.Second)
+	time.Sleep(20 * time.Second) // a new cluster starts after 15 s
 	return all
 }
 

@@ -15,11 +15,6 @@ import (
 
 const retireAdvice = `if hosts are gone for good, retire them with "hearsay force-leave" or Node.Retire`
 
-var (
-	errUnfound = errors.New("waiting for a few seconds, since a running cluster may have the map and has yet to find this node")
-	errUnmet   = errors.New("waiting for the peers of the node's last run, which may have the map (if they are gone for good, call Node.Retire or Node.Bootstrap)")
-)
-
 // healPatience is how long the members behind a partition still count after this side has ceased to be the smaller one.
 // They return one by one, and all nodes agree on the member list within 45 s.
 const healPatience = time.Minute
@@ -43,22 +38,14 @@ func (h *host) awaitCluster() error {
 }
 
 // doubt returns why the map may exist at members that the node does not list, or nil.
-//
-// Nodes that start without data cannot tell a first start from the restart of a running cluster's seeds. They are ready as soon
-// as they have met each other, and only time tells the two apart. Nodes on a loopback address do not wait, so that first steps stay quick.
 func (h *host) doubt() error {
 	h.mu.Lock()
 	established := h.layout.hasPhase(copying, leaving)
 	h.mu.Unlock()
-	switch {
-	case established, door.Inside.Bootstrapped(h.node):
+	if established {
 		return nil
-	case len(h.node.Freshness().Unmet) > 0:
-		return errUnmet
-	case door.Inside.MayBeUnfound(h.node) && !h.node.Self().Addr.Addr().IsLoopback():
-		return errUnfound
 	}
-	return nil
+	return door.Inside.MayLackMembers(h.node)
 }
 
 // noteOtherSide updates otherSide. When that becomes empty, the incomplete shards are claimed again.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -103,7 +104,7 @@ func TestBootstrapEndsTheWaitForFormerPeers(t *testing.T) {
 
 func TestLoneNodeSaysWhatItWaitsFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const reason = "a running cluster may have the map"
+		const reason = "a running cluster that may have yet to find this node"
 		var log strings.Builder
 		f := newFleet(t, hearsaytest.Options{Nodes: 1, Config: func(_ int, cfg *hearsay.Config) {
 			cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
@@ -175,6 +176,13 @@ func TestNewMapWaitsNoLongerThanNecessary(t *testing.T) {
 		"as its own only seed":    {cluster: hearsaytest.Options{Config: ownSeed}, want: 15 * time.Second},
 		"a while after the start": {then: func(*testing.T, *hearsaytest.Cluster) { time.Sleep(10 * time.Second) }, want: 5 * time.Second},
 		"with a second node":      {then: func(_ *testing.T, c *hearsaytest.Cluster) { c.Add() }, want: 15 * time.Second},
+		"when new seeds have waited": {cluster: hearsaytest.Options{Config: ownSeed}, want: 5 * time.Second, then: func(t *testing.T, c *hearsaytest.Cluster) {
+			if _, err := shard.Open(t.Context(), c.Node(0), "m", fewShards(0)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(10 * time.Second)
+			c.Add()
+		}},
 		"after Bootstrap": {then: func(t *testing.T, c *hearsaytest.Cluster) {
 			if err := c.Node(0).Bootstrap(t.Context()); err != nil {
 				t.Fatal(err)
@@ -201,7 +209,7 @@ func TestNewMapWaitsNoLongerThanNecessary(t *testing.T) {
 				if c.then != nil {
 					c.then(t, cluster)
 				}
-				wantSettledAfter(t, cluster.Node(0), c.want)
+				wantSettledAfter(t, cluster.Node(slices.Max(cluster.Running())), c.want)
 			})
 		})
 	}

@@ -91,9 +91,18 @@ type FoundingSaved struct{}
 // LackedKey says whether another node of the cluster uses a ring key that this node lacks.
 type LackedKey struct{ Lacked bool }
 
-// Bootstrap makes a node that is not loaded go on with the data that it has. The step sets Busy, and changes
-// nothing, if the node is getting the data from a member.
+// Bootstrap makes a node go on with the data that it has, and take that data for current. The step sets Busy, and
+// changes nothing, if the node is getting the data from a member.
 type Bootstrap struct{ Busy bool }
+
+// PeersGone says that no peer of the last run counts any more, which ends [catchup.Status.Unconfirmed].
+type PeersGone struct{}
+
+// ContactSeeds sends this node's record to the addresses of seeds, on one lane. A new node that waits there then finds this cluster.
+type ContactSeeds struct {
+	Addrs []netip.AddrPort
+	Lane  effect.Lane
+}
 
 // Addresses says where others reach this node from now on, best first. The slice is
 // kept.
@@ -290,6 +299,8 @@ func (*Fetch) input()        {}
 func (*Join) input()         {}
 func (*Unreachable) input()  {}
 func (*Progress) input()     {}
+func (PeersGone) input()     {}
+func (*ContactSeeds) input() {}
 func (*Former) input()       {}
 func (*Seeds) input()        {}
 func (FoundingSaved) input() {}

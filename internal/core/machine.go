@@ -168,6 +168,12 @@ func (m *Machine) Step(now Time, in Input) *Output {
 		if m.loader.Bootstrap(now) {
 			in.Busy = true
 		}
+	case PeersGone:
+		m.loader.Confirm(now)
+	case *ContactSeeds:
+		for _, addr := range in.Addrs {
+			m.swim.ContactSeed(addr, in.Lane)
+		}
 	case *Progress:
 		m.onProgress(now, in)
 	case *Unreachable:

@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"strconv"
@@ -51,7 +52,7 @@ func (k *talk) tellStatus(n *talker) (news bool) {
 	}
 	state := "loaded"
 	if err := n.machine.Loading().Err; err != nil {
-		state = fmt.Sprint("not loaded: ", err)
+		state = fmt.Sprint("not loaded: ", errors.Unwrap(err))
 	}
 	if state != n.loading {
 		k.say("%8s  %d: %s", k.clock(), n.number, state)

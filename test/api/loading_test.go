@@ -37,7 +37,7 @@ func TestHowLongAFirstNodeWaits(t *testing.T) {
 		want                time.Duration
 	}{
 		"no seeds":                {},
-		"its own seed":            {seeds: self, want: 7 * time.Second}, // one and a half heal periods, in whole seconds
+		"its own seed":            {seeds: self, want: 15 * time.Second},
 		"its own seed, and peers": {self, gone, []string{"gone"}, catchup.Patience},
 		"peers alone":             {nil, gone, []string{"gone"}, catchup.Patience},
 	} {
@@ -79,10 +79,10 @@ func TestNodesWithTheSameSeedsStartAClusterAtOnce(t *testing.T) {
 		seeds := func(c *Config) {
 			c.Seeds = []string{addrOf(1).String(), addrOf(2).String(), addrOf(3).String()}
 		}
-		first := v.start(1, seeds)
+		first := v.start(1, seeds, func(c *Config) { c.Epoch = 0 })
 		first.Loading(t.Context())
-		time.Sleep(20 * time.Second) // its attempts to join are seconds apart by now
-		second := v.start(2, seeds)
+		time.Sleep(20 * time.Second)                                 // its attempts to join are seconds apart by now
+		second := v.start(2, seeds, func(c *Config) { c.Epoch = 0 }) // its epoch shows that the first has waited
 		second.Loading(t.Context())
 		for _, n := range []*Node{first, second} {
 			if took, reason := loadedAfter(t, n); took != 0 {

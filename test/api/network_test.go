@@ -29,6 +29,7 @@ type virtual struct {
 	network *mem.Network
 	ring    *seal.Ring
 	started int
+	founder *Node // the first node, if it is its own only seed and no other node has started yet
 }
 
 func newVirtual(t *testing.T) *virtual {
@@ -55,7 +56,8 @@ func (v *virtual) config(i int) Config {
 	}
 }
 
-// start starts a node at its own address and closes it at the end of the test.
+// start starts a node at its own address and closes it at the end of the test. If the first node is the only seed of the
+// second, it is bootstrapped then, so that the cluster does not begin with the wait of a first start.
 func (v *virtual) start(i int, change ...func(*Config)) *Node {
 	v.t.Helper()
 	v.started++
@@ -71,9 +73,17 @@ func (v *virtual) start(i int, change ...func(*Config)) *Node {
 		}
 		cfg.Transport = tr
 	}
+	hasUsualSeed := slices.Equal(cfg.Seeds, []string{addrOf(1).String()})
+	if v.founder != nil && hasUsualSeed && i != 1 {
+		_ = v.founder.Bootstrap(v.t.Context()) // it may have stopped
+	}
 	n, err := Start(v.t.Context(), cfg)
 	if err != nil {
 		v.t.Fatal(err)
+	}
+	v.founder = nil
+	if hasUsualSeed && i == 1 && v.started == 1 {
+		v.founder = n
 	}
 	v.t.Cleanup(func() { closeNode(v.t, n) })
 	return n

@@ -17,7 +17,7 @@ func TestARebuiltOnlySeedIsReadyOnlyWithItsClustersKeys(t *testing.T) {
 			seeded := func(c *Config) { c.Seeds, c.Timing = []string{addrOf(1).String()}, LAN().Timing }
 			seed := v.start(1, seeded)
 			time.Sleep(time.Second)
-			if err := seed.Ready(); !errors.Is(err, catchup.ErrOnlySeed) {
+			if err := seed.Ready(); !errors.Is(err, catchup.ErrUnfound) {
 				t.Fatalf("alone: %v", err)
 			}
 			other := v.start(2, seeded)

@@ -54,10 +54,10 @@ func TestTheLastNodeIsReadyAfterEachRestartAlthoughItsSeedsResolve(t *testing.T)
 			time.Sleep(2 * time.Second)
 			mustSucceed(t, n.Ready())
 			mustSucceed(t, n.WaitReady(t.Context()), n.WaitJoined(t.Context()))
-			if f := n.Freshness(); f.Age != 0 {
-				t.Errorf("its data is stale: %+v", f)
-			}
+			wantStale(t, "while its peer may have restarted", n, true)
 		}
+		time.Sleep(time.Hour)
+		wantStale(t, "an hour later", n, false)
 	})
 }
 

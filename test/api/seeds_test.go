@@ -112,8 +112,8 @@ func TestSeedsAreResolvedAgain(t *testing.T) {
 		synctest.Sleep(10 * seeding.Interval)
 		resolver.mu.Lock()
 		defer resolver.mu.Unlock()
-		if got := resolver.asked - before; got < 6 || got > 20 {
-			t.Errorf("resolved %d times in ten intervals, want 6 to 20", got)
+		if got := resolver.asked - before; got != 60 {
+			t.Errorf("resolved %d times in five minutes, want once in 5 s", got)
 		}
 	})
 }

@@ -67,6 +67,10 @@ func TestCommandsThatFollow(t *testing.T) {
 	for i := range plans {
 		f.do(i, "info", "--wait", "20s")
 	}
+	f.do(0, "bootstrap") // the cluster is really new
+	for i := range plans {
+		f.do(i, "info", "--ready", "--wait", "20s")
+	}
 	f.do(0, "acl", "policy", "create", "followers", followersPolicy)
 	token := filepath.Join(private(t), "token")
 	must(t, os.WriteFile(token, []byte(f.do(0, "acl", "token", "create", "--policy", "followers")), 0o600))

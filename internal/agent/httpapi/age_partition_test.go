@@ -27,8 +27,12 @@ func threeAgents(t *testing.T, cut *atomic.Bool) (all []*Server) {
 	for _, host := range []string{"1", "2", "3"} {
 		transport, err := network.Listen(netip.MustParseAddrPort("10.0.0." + host + ":7946"))
 		check(t, err)
+		var seeds []string
+		if host != "1" { // without seeds, the first node starts the cluster at once
+			seeds = []string{"10.0.0.1"}
+		}
 		n, err := hearsay.Start(t.Context(), hearsay.Config{
-			Name: "n" + host, Ring: seal.DevRing("test"), Logger: discard, Transport: transport, Seeds: []string{"10.0.0.1"},
+			Name: "n" + host, Ring: seal.DevRing("test"), Logger: discard, Transport: transport, Seeds: seeds,
 		})
 		check(t, err)
 		t.Cleanup(func() { n.Close() })

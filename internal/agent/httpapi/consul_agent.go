@@ -311,6 +311,8 @@ func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
 func (h *consulAgent) retire(ctx context.Context, m *hearsay.Member, prune bool) (err error) {
 	if m.State != member.Left {
 		err = h.retireMember(ctx, m.ID.String())
+	} else {
+		_ = h.node.Retire(ctx, m.ID.String()) // so that this agent does not expect it after a restart; the table does not change
 	}
 	if err == nil && prune {
 		err = pruned(h.node).Put(ctx, m.ID.String(), m.Epoch)

@@ -85,8 +85,8 @@ func (s *Sight) accusations() (paths []Path) {
 // Culprits returns the members that are down, and the culprits of this node's broken paths. Each is there once.
 func (s *Sight) Culprits() []Culprit {
 	var down, blocked []Culprit
-	add := func(to *[]Culprit, id member.NodeID, code api.ProblemCode) {
-		c := Culprit{strings.ToValidUTF8(cmp.Or(s.NameOf(id), id.Short()), "?"), code}
+	add := func(to *[]Culprit, name string, id member.NodeID, code api.ProblemCode) {
+		c := Culprit{strings.ToValidUTF8(cmp.Or(name, s.NameOf(id), id.Short()), "?"), code}
 		if len(*to) < culpritsMax && !slices.Contains(*to, c) {
 			*to = append(*to, c)
 		}
@@ -95,14 +95,14 @@ func (s *Sight) Culprits() []Culprit {
 	latest := slices.SortedFunc(slices.Values(s.Down), func(a, b view.Member) int { return cmp.Or(b.Since.Compare(a.Since), a.ID.Compare(b.ID)) })
 	for i := range latest {
 		if m := &latest[i]; m.Standing == member.Silent {
-			add(&down, m.ID, api.ProblemMembersMissing)
+			add(&down, m.Name, m.ID, api.ProblemMembersMissing)
 		} else {
-			add(&down, m.ID, api.ProblemMembersDead)
+			add(&down, m.Name, m.ID, api.ProblemMembersDead)
 		}
 	}
 	culpritOf := s.blame()
 	for _, p := range slices.Concat(s.OwnPaths(), s.accusations()) {
-		add(&blocked, culpritOf(p), pathCodes[p.Fault])
+		add(&blocked, "", culpritOf(p), pathCodes[p.Fault])
 	}
 	return append(down, blocked...)
 }

@@ -125,7 +125,17 @@ func partition(s *Sight) finding {
 }
 
 func membersMissing(s *Sight) finding {
-	return foundIf(s.LostTogether == 0 && len(s.Freshness.Missing) > 0, "silent, and perhaps behind a partition: %s", s.names(s.Freshness.Missing))
+	var silent []member.NodeID
+	if s.LostTogether == 0 { // otherwise the partition names them
+		silent = slices.Clone(s.Freshness.Missing)
+	}
+	for i := range s.Down { // the census does not count the peers of the last run that have not returned
+		m := &s.Down[i]
+		if m.State == member.Dead && m.Standing == member.Silent && !slices.Contains(s.Freshness.Missing, m.ID) {
+			silent = append(silent, m.ID)
+		}
+	}
+	return foundIf(len(silent) > 0, "silent, and perhaps behind a partition: %s", s.names(silent))
 }
 
 func membersDead(s *Sight) finding {

@@ -135,7 +135,7 @@ func (f *fetcher) stalled(now member.Time) bool {
 // reason returns why a node that fetches its first data is not ready.
 func (f *fetcher) reason(now member.Time) Error {
 	if f.stalled(now) {
-		return Error{ErrStalled, Everything, true}
+		return Error{Cause: ErrStalled, Shows: Everything, Stuck: true}
 	}
 	return Error{Cause: ErrLoading}
 }

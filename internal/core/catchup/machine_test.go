@@ -48,12 +48,16 @@ type scene struct {
 	facts         uint64
 	refused       bool
 	bootstrap     bool
+	lead          time.Duration
+	hasFormerPeer bool
+	peersGone     bool
 }
 
 func with(members ...Member) []Member { return members }
 
 func (c *scene) sight(now member.Time, asked member.NodeID) *Sight {
 	sight := &Sight{Found: func() Found { return c.found }, Rank: func() int { return c.rank }, Facts: c.facts, Refused: c.refused, Wall: 9, FoundWithin: 15 * s}
+	sight.Lead, sight.HasFormerPeer = func() time.Duration { return c.lead }, c.hasFormerPeer
 	for i, o := range c.members {
 		if o != gone {
 			o.ID, o.Heard = member.NodeID{byte('a' + i)}, now
@@ -84,6 +88,9 @@ func story(past Past, scenes []scene) string {
 		if scenes[0].bootstrap && now == scenes[0].from {
 			m.Bootstrap(member.Time(now), sight)
 		}
+		if scenes[0].peersGone {
+			m.Confirm()
+		}
 		d := m.Step(member.Time(now), sight)
 		if !d.Fetched.IsZero() {
 			scenes[0].members[d.Fetched[0]-'a'].Need = NoNeed
@@ -101,11 +108,13 @@ func story(past Past, scenes []scene) string {
 func describe(status Status) string {
 	names := map[error]string{
 		ErrNoSeed: "no seed", ErrPeers: "peers", ErrStarting: "starting", ErrLoading: "loading", ErrStalled: "stalled",
-		ErrLost: "lost", ErrSilent: "silent", ErrNoName: "no name", ErrRefused: "refused", ErrOnlySeed: "only seed",
+		ErrLost: "lost", ErrSilent: "silent", ErrNoName: "no name", ErrRefused: "refused", ErrUnfound: "unfound", ErrUnconfirmed: "unconfirmed",
 	}
 	switch e, waits := errors.AsType[Error](status.Err); {
 	case waits:
 		return names[e.Cause] + [...]string{Facts: "+facts", Everything: "+all"}[e.Shows]
+	case status.Unconfirmed:
+		return "outdated"
 	case status.Stale:
 		return "stale"
 	case status.Joining:
@@ -163,8 +172,8 @@ func TestARestartedNodeGivesItsPeersTimeBesideAStranger(t *testing.T) {
 	}.check(t)
 }
 
-func TestANewNodeThatIsItsOwnOnlySeedWaitsForASecondNode(t *testing.T) {
-	const waits = "0s only seed, 5s only seed+facts"
+func TestANewNodeThatIsItsOwnOnlySeedOnLoopbackWaitsForASecondNode(t *testing.T) {
+	const waits = "0s unfound, 5s unfound+facts"
 	own := Found{Listed: true}
 	stories{
 		"nobody comes":         {Past{}, []scene{{found: own}}, waits + ", 15s ready"},
@@ -176,7 +185,7 @@ func TestANewNodeThatIsItsOwnOnlySeedWaitsForASecondNode(t *testing.T) {
 		"another new node joins": {
 			Past{},
 			[]scene{{found: own}, {from: s, found: own, members: with(fresh), fetch: complete}},
-			"0s only seed, 1s starting, 1.3s loading, 1.4s synced",
+			"0s unfound, 1s starting, 1.3s loading, 1.4s synced",
 		},
 	}.check(t)
 }

@@ -3,6 +3,7 @@ package catchup
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/wire"
 )
@@ -20,6 +21,8 @@ type Status struct {
 	// Joining is set while a ready node may lack data because of a join: one that it has made itself, or the first
 	// that it has answered.
 	Joining bool
+	// Unconfirmed is set while a restarted node cannot tell whether its cluster has gone on without it. Its data is then stale.
+	Unconfirmed bool
 	// Saved is what the disk should have. Syncing must get there before any fact that has arrived since,
 	// and Loaded after all of them.
 	Saved Saved
@@ -34,12 +37,14 @@ type Error struct {
 	Shows Shows
 	// Stuck is set if the node may wait for ever, unless an operator decides; see [Machine.Bootstrap].
 	Stuck bool
+	// Limit is the longest that the wait for this cause can take. It is 0 if there is no limit.
+	Limit time.Duration
 }
 
-// Error implements error.
+// Error implements error. The text names the cause of the wait, its length and its cure.
 func (e Error) Error() string {
-	if e.Stuck {
-		return e.Cause.Error() + ` (if no member will bring the data, "hearsay bootstrap" or Node.Bootstrap lets this node go on with what it has)`
+	if advice := e.advice(); advice != "" {
+		return e.Cause.Error() + " (" + advice + ")"
 	}
 	return e.Cause.Error()
 }
@@ -80,13 +85,15 @@ func OfFacts(err error) error {
 var (
 	ErrNoSeed   = errors.New("no seed has answered yet")
 	ErrSilent   = errors.New("waiting for a silent seed, which may have the cluster's data")
-	ErrOnlySeed = errors.New("waiting for a second node, since a running cluster may have this node as its only seed")
+	ErrUnfound  = errors.New("this node is new and has met no member with data, so it waits for a running cluster that may be looking for it")
 	ErrNoName   = errors.New("waiting for a seed, but the names of the seeds do not exist")
 	ErrRefused  = errors.New("the cluster uses a ring key that this node lacks")
 	ErrPeers    = errors.New("waiting for the peers of the last run")
 	ErrStarting = errors.New("waiting for other members that are starting, too")
 	ErrLoading  = errors.New("syncing members and shared facts from the cluster")
 	ErrStalled  = errors.New("members, metadata or shared facts are missing, and no member sends them")
+	// ErrUnconfirmed is for a node that must not use the data on its disk before a member has confirmed it; see [Past].
+	ErrUnconfirmed = errors.New("waiting for a peer of the last run, since the cluster may have gone on without this node and revoked tokens")
 	// ErrOldCluster is for a node that was upgraded too far. Its members go on without it, so its data is outdated.
 	ErrOldCluster = errors.New("the other members run a release before " + wire.ReleaseOldest + ", so this host needs " + wire.ReleaseOldest + " first")
 	// ErrFull is for a node that no member lists, since a contact has refused its join.

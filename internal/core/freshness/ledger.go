@@ -78,6 +78,8 @@ type Ledger struct {
 	debts       []*debt     // oldest first
 	lagging     bool        // a write that two peers have is overdue
 
+	unconfirmed bool // see SetUnconfirmed
+
 	count  census.Count
 	joined member.Time // since when it has peers
 	// away are the members that were missing when this node was outnumbered. After the partition, it is unsure until it has
@@ -122,14 +124,21 @@ func (l *Ledger) Status() Status {
 	if s.Meta.Proven < s.Proven {
 		s.Proof = s.Meta
 	}
+	if l.unconfirmed && !l.count.HasPeers {
+		s.Meta = Proof{none, NeverSynced}
+	}
 	switch {
-	case s.Unmet != nil:
+	case s.Unmet != nil, l.unconfirmed:
 		s.Proof = Proof{none, NeverSynced}
 	case s.Apart && s.Cause != NeverSynced:
 		s.Proof = Proof{min(s.Proven, l.count.Outnumbered), Minority}
 	}
 	return s
 }
+
+// SetUnconfirmed says whether the node has restarted, and its cluster may have gone on without it. Meanwhile no evidence counts
+// for its facts, and its answers are no evidence for others.
+func (l *Ledger) SetUnconfirmed(unconfirmed bool) { l.unconfirmed = unconfirmed }
 
 func (l *Ledger) proof(kind Kind) Proof {
 	proven := min(l.kinds[kind].proven, l.kinds[kind].held)

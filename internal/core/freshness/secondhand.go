@@ -16,7 +16,7 @@ import (
 // Mark returns the mark for an answer to a peer, if that needs one. An empty mark says that this node may
 // lack facts that the peer lacks, too. Others name the overdue metadata in turn.
 func (l *Ledger) Mark(now member.Time, peer member.NodeID) (mark wire.Unsure, needed bool) {
-	if l.isUnsureFor(now, peer) || l.lagging {
+	if l.isUnsureFor(now, peer) || l.lagging || l.unconfirmed {
 		return mark, true
 	}
 	behind := l.status.Behind

@@ -49,6 +49,9 @@ func (m *Machine) SetSeeds(seeds []netip.AddrPort) { m.heal.seeds = seeds }
 // do so in each heal period. A larger cluster misses one and a half periods with a probability below e^-4.5, about 1%.
 func (m *Machine) SeedFoundWithin() time.Duration { return m.cfg.Timing.HealPeriod * 3 / 2 }
 
+// ContactSeed sends this node's record to an address at which a seed may be waiting for its cluster.
+func (m *Machine) ContactSeed(addr netip.AddrPort, lane effect.Lane) { m.heal.contactSeed(addr, lane) }
+
 // OnProbeFailed contacts whoever is at the address of a silent seed. If all seeds have restarted without their
 // data, they form a cluster of their own, and give wrong answers until a member finds them. That includes a suspect,
 // which the seed of a pair remains until SuspicionMax.
@@ -198,8 +201,15 @@ func (h *heal) contactSeed(seed netip.AddrPort, lane effect.Lane) {
 }
 
 // strangeSeeds returns the seeds at which no live member is known to be. The next call overwrites the result.
-func (h *heal) strangeSeeds() []netip.AddrPort {
-	h.strange = append(h.strange[:0], h.seeds...)
+func (h *heal) strangeSeeds() []netip.AddrPort { return h.strangeAmong(h.seeds) }
+
+// StrangeAddrs returns those of some addresses at which no live member is known to be.
+func (m *Machine) StrangeAddrs(addrs []netip.AddrPort) []netip.AddrPort {
+	return slices.Clone(m.heal.strangeAmong(addrs))
+}
+
+func (h *heal) strangeAmong(addrs []netip.AddrPort) []netip.AddrPort {
+	h.strange = append(h.strange[:0], addrs...)
 	slices.SortFunc(h.strange, netip.AddrPort.Compare)
 	h.strange = slices.Compact(h.strange)
 	var room [wire.AddrsMax]netip.AddrPort

@@ -181,6 +181,9 @@ func (t *table) livePlace(e *entry) int {
 	return i
 }
 
+// Rank returns how many live members have a lower ID than this node.
+func (m *Machine) Rank() int { return m.table.livePlace(m.table.self) }
+
 func (t *table) enter(e *entry) {
 	i := t.livePlace(e)
 	t.live = slices.Insert(index.Grow(t.live), i, e)

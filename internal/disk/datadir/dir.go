@@ -33,6 +33,8 @@ type Dir struct {
 	ResumesAlone bool
 	// NeedsSeeds keeps the node waiting for its seeds although an operator has retired all its peers.
 	NeedsSeeds bool
+	// NeedsWitness keeps the node from being ready while its cluster may have gone on without it; see [State.Witnesses].
+	NeedsWitness bool
 
 	// Kept is what an earlier run has left, with the epoch for this one.
 	Kept State

@@ -63,6 +63,10 @@ type Peer struct {
 	// Since and Lapsed are as in view.Member. They are saved only for a peer that has left, and not by release 0.4.
 	Since  time.Time
 	Lapsed bool
+	// Away is how long this node has run since the peer left, up to [AwayMax]. It is AwayMax if an operator has retired the peer.
+	Away time.Duration
+	// Missed is when the node found that the peer had not returned after a restart of the cluster; zero if it has not.
+	Missed time.Time
 }
 
 // The types of records.
@@ -73,6 +77,7 @@ const (
 	recordPeer
 	recordLeave   // follows the record of its peer; earlier releases skip it
 	recordCatchUp // release 0.5 skips it
+	recordAbsence // follows the record of its peer; release 0.11 skips it
 )
 
 // ErrRecord is returned for a record that is undamaged but does not decode, since another program
@@ -109,6 +114,10 @@ func (s *State) records() iter.Seq[snapshot.Record] {
 			if p.State == member.Left && !p.Since.IsZero() && !emit(recordLeave, p.appendLeave(b)) {
 				return
 			}
+			hasAbsence := p.Away > 0 || !p.Missed.IsZero()
+			if hasAbsence && !emit(recordAbsence, p.appendAbsence(b)) {
+				return
+			}
 		}
 	}
 }
@@ -138,6 +147,25 @@ func (p Peer) appendLeave(b []byte) []byte {
 		return append(b, 1)
 	}
 	return append(b, 0)
+}
+
+// absenceSize is the length of a recordAbsence: the peer, Away in seconds, and Missed in seconds since 1970, or 0.
+const absenceSize = member.NodeIDSize + 4 + 8
+
+func (p Peer) appendAbsence(b []byte) []byte {
+	b = binary.BigEndian.AppendUint32(append(b, p.ID[:]...), uint32(p.Away/time.Second))
+	if p.Missed.IsZero() {
+		return binary.BigEndian.AppendUint64(b, 0)
+	}
+	return binary.BigEndian.AppendUint64(b, uint64(p.Missed.Unix()))
+}
+
+// decodeAbsence reads a recordAbsence after the ID of its peer.
+func (p *Peer) decodeAbsence(b []byte) {
+	p.Away = time.Duration(binary.BigEndian.Uint32(b)) * time.Second
+	if missed := int64(binary.BigEndian.Uint64(b[4:])); missed != 0 {
+		p.Missed = time.Unix(missed, 0)
+	}
 }
 
 // decode reads what records wrote. After damage there may be parts of several states, the oldest
@@ -175,6 +203,14 @@ func decode(records []snapshot.Record) (State, error) {
 			if at, found := peers[member.NodeID(r.Payload)]; found && s.Peers[at].State == member.Left {
 				s.Peers[at].Since = time.Unix(int64(binary.BigEndian.Uint64(r.Payload[member.NodeIDSize:])), 0)
 				s.Peers[at].Lapsed = r.Payload[leaveSize-1] == 1
+			}
+		case recordAbsence:
+			ok = len(r.Payload) == absenceSize
+			if !ok {
+				break
+			}
+			if at, found := peers[member.NodeID(r.Payload)]; found {
+				s.Peers[at].decodeAbsence(r.Payload[member.NodeIDSize:])
 			}
 		}
 		if !ok {

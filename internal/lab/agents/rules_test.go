@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	grace    = 15 * time.Second  // for a check to notice a change, and for the news to arrive
-	prompt   = 5 * time.Second   // for the news of a withdrawal
-	recovery = 45 * time.Second  // after a partition
-	buried   = 80 * time.Second  // until a lost host is known to be dead, at worst
-	settled  = 100 * time.Second // after the last fault, until the end is judged
-	newcomer = 15 * time.Second  // for which an agent is new after it has joined
-	warmUp   = 5 * time.Second   // for a new cluster to form
+	grace     = 15 * time.Second  // for a check to notice a change, and for the news to arrive
+	prompt    = 5 * time.Second   // for the news of a withdrawal
+	recovery  = 45 * time.Second  // after a partition
+	buried    = 80 * time.Second  // until a lost host is known to be dead, at worst
+	settled   = 100 * time.Second // after the last fault, until the end is judged
+	newcomer  = 15 * time.Second  // for which an agent is new after it has joined
+	firstWait = 15 * time.Second  // of new agents, for a cluster that may be running
+	warmUp    = 5 * time.Second   // for a new cluster to form
 )
 
 // judge counts a use of a rule, and notes its first breach.

@@ -155,7 +155,7 @@ func (w *world) begin() {
 		w.start(h)
 		time.Sleep(rand.N(50 * time.Millisecond))
 	}
-	time.Sleep(warmUp)
+	time.Sleep(firstWait + warmUp)
 	if w.acl {
 		w.hosts[0].call("PUT", "/v1/acl/policy", management, fmt.Sprintf(`{"Name":"read","Rules":%q}`, readRules))
 		w.hosts[0].call("PUT", "/v1/acl/token", management, fmt.Sprintf(`{"SecretID":%q,"Policies":[{"Name":"read"}]}`, reader))

@@ -53,12 +53,30 @@ func (l *Loop) publishLoading() {
 	if old != nil && s.Err == nil && errors.Is(old.Err, catchup.ErrNoSeed) { // there is nobody left to join
 		l.driver.becomeJoined()
 	}
-	if errors.Is(s.Err, catchup.ErrOnlySeed) && (old == nil || !errors.Is(old.Err, catchup.ErrOnlySeed)) {
-		l.log.Info("waiting for a second node: this node has no data and is its own only seed, so a running cluster may be looking for it")
+	var was catchup.Status
+	if old != nil {
+		was = old.Status
 	}
+	l.logWait(was, s)
 	l.PublishFacts()
 	l.publishFreshness()
 	l.driver.replaceLoading(s, false)
+}
+
+// logWait logs the waits that no failed join explains. Most nodes meet a member at once, so the waits for peers count only when they last.
+func (l *Loop) logWait(was, is catchup.Status) {
+	lasts := func(s catchup.Status, cause error) bool {
+		return errors.Is(s.Err, cause) && (errors.Is(cause, catchup.ErrUnfound) || catchup.Allows(s.Err, catchup.Facts))
+	}
+	for _, cause := range []error{catchup.ErrUnfound, catchup.ErrPeers, catchup.ErrUnconfirmed} {
+		if lasts(is, cause) && !lasts(was, cause) {
+			l.log.Info("not ready yet", "reason", is.Err)
+		}
+	}
+	servesOldData := is.Err == nil && is.Unconfirmed
+	if servesOldData && (was.Err != nil || !was.Unconfirmed) {
+		l.log.Info(`serving the data of the last run as stale until one of that run's peers returns; if they are gone for good, use "hearsay bootstrap" or Node.Bootstrap`)
+	}
 }
 
 // noteLackedKey tells the machine if handshakes have shown that the ring lacks a key, or no longer do.
@@ -72,7 +90,13 @@ func (l *Loop) noteLackedKey() {
 // ErrSyncing is the error of a bootstrap at a node that needs none.
 var ErrSyncing = errors.New("the node is getting the data from a member")
 
-// Bootstrap makes a node that is not loaded go on with the data that it has.
+// ForgetPeers is [core.PeersGone].
+func (l *Loop) ForgetPeers() {
+	l.Step(core.PeersGone{})
+	l.publishLoading()
+}
+
+// Bootstrap makes a node go on with the data that it has, and take that data for current.
 func (l *Loop) Bootstrap() error {
 	why := l.Machine.Loading().Err
 	var in core.Bootstrap

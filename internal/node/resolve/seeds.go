@@ -85,6 +85,21 @@ func (s Seed) check(name string) error {
 	return nil
 }
 
+// IsLoopback reports whether the seed is written as a loopback address or as localhost.
+func (s Seed) IsLoopback() bool {
+	ip, err := netip.ParseAddr(s.host)
+	return strings.EqualFold(strings.TrimSuffix(s.host, "."), "localhost") || (err == nil && ip.Unmap().IsLoopback())
+}
+
+// IsCommand reports whether the seed is a command.
+func (s Seed) IsCommand() bool { return s.command != "" }
+
+// IsName reports whether the seed is a name in DNS that may come to stand for other hosts.
+func (s Seed) IsName() bool {
+	_, err := netip.ParseAddr(s.host)
+	return err != nil && !s.IsCommand() && !s.IsLoopback()
+}
+
 // Patient returns the seed with more time for its lookup.
 func (s Seed) Patient() Seed {
 	s.patient = true

@@ -1,7 +1,7 @@
 // Package seeding decides which seeds a node asks to let it join its cluster, and when.
 //
 // A node asks its seeds until it has joined. It resolves their names for as long as it runs, since
-// the core asks them again when it knows no other live member. This package neither resolves names
+// the core asks them again when it knows no other live member, and since they may be replaced (watch.go). This package neither resolves names
 // nor joins: its caller does, and reports the results.
 package seeding
 
@@ -21,8 +21,7 @@ import (
 )
 
 const (
-	// Interval is how often names are resolved. Twice as often would find a seed that has moved
-	// only a little sooner, since DNS records usually live for a minute.
+	// Interval is how often each member resolves names. The cluster as a whole does so more often; see watch.go.
 	Interval = 30 * time.Second
 	// IntervalAlone is how often names are resolved while the node knows no other live member.
 	IntervalAlone = 5 * time.Second
@@ -55,6 +54,10 @@ type Machine interface {
 	Contact() (netip.AddrPort, bool)
 	// Live returns how many members live, this node included.
 	Live() int
+	// Rank returns how many live members have a lower ID than this node.
+	Rank() int
+	// StrangeAddrs returns those of some addresses at which no live member is known to be.
+	StrangeAddrs(addrs []netip.AddrPort) []netip.AddrPort
 }
 
 // Config describes a search.
@@ -67,6 +70,7 @@ type Config struct {
 	InPod   bool   // see [resolve.InPod]
 	HasData bool   // the node had its cluster's data in its last run
 	Machine Machine
+	Start   time.Time               // the wall clock at the time 0
 	Own     map[netip.AddrPort]bool // the address that the node advertises; the caller keeps it current
 	Speaks  func(netip.Addr) bool   // reports whether the node can send to an address
 	Log     *slog.Logger
@@ -78,23 +82,26 @@ type Config struct {
 type Search struct {
 	Config
 
-	seeds    []resolve.Seed     // the configured ones first
-	listed   int                // how many of them decide whether the node is alone
-	found    [][]netip.AddrPort // of each seed, as far as known
-	existed  []bool             // of each seed: it has had an address since the start
-	next     member.Time        // when the next round begins; member.Never during a round
-	stopped  bool
-	joined   bool
-	lookups  catchup.Lookup // the worst result of the last lookups of the configured seeds
-	failures int            // failed rounds so far, until the node has joined
-	problem  string         // the error of name resolution that was logged last
-	refusal  string         // the error of joining that was logged last
-	cause    error          // refusal as an error, joined from those of all contacts
-	lookup   string         // problem without what commands have printed
-	resolved bool           // Resolved has been called
-	alone    bool           // as Resolved has returned it last
+	seeds      []resolve.Seed     // the configured ones first
+	listed     int                // how many of them decide whether the node is alone
+	found      [][]netip.AddrPort // of each seed, as far as known
+	existed    []bool             // of each seed: it has had an address since the start
+	next       member.Time        // when the next round begins; member.Never during a round
+	stopped    bool
+	joined     bool
+	wasRefused bool           // see Refused
+	lookups    catchup.Lookup // the worst result of the last lookups of the configured seeds
+	failures   int            // failed rounds so far, until the node has joined
+	problem    string         // the error of name resolution that was logged last
+	refusal    string         // the error of joining that was logged last
+	cause      error          // refusal as an error, joined from those of all contacts
+	lookup     string         // problem without what commands have printed
+	resolved   bool           // Resolved has been called
+	alone      bool           // as Resolved has returned it last
+	skips      bool           // this round does not run all commands
 
-	pod podSearch
+	pod   podSearch
+	watch watch
 
 	spare []netip.AddrPort // the seeds that this round may still ask
 	batch int              // how many it has asked last
@@ -127,6 +134,7 @@ func New(c Config) (*Search, error) {
 	}
 	s.found = make([][]netip.AddrPort, len(s.seeds))
 	s.existed = make([]bool, len(s.seeds))
+	s.watch = newWatch(s.seeds[:len(c.Seeds)])
 	return s, nil
 }
 
@@ -149,8 +157,8 @@ func (s *Search) silent() []netip.AddrPort {
 	return s.Silent()
 }
 
-// Begin begins a round, and returns the seeds to resolve. Commands do not run while the node is in a
-// cluster: a thousand nodes would exceed the rate limit of a cloud's API.
+// Begin begins a round, and returns the seeds to resolve. While the node is in a cluster, commands run
+// only in its turn: a thousand nodes would exceed the rate limit of a cloud's API.
 func (s *Search) Begin() []resolve.Seed {
 	s.begun, s.next = s.Next(), member.Never
 	var prefixes []string
@@ -161,28 +169,40 @@ func (s *Search) Begin() []resolve.Seed {
 	if s.HasData { // a new node that dropped the former pods would start an empty cluster before their successors are back
 		own = slices.Collect(maps.Keys(s.Own))
 	}
-	inCluster := s.joined && s.Machine.Live() > 1
+	s.watch.begin()
+	inCluster := s.isInCluster(s.begun)
+	s.skips = false
 	seeds := make([]resolve.Seed, len(s.seeds))
 	for i, seed := range s.seeds {
-		if inCluster {
-			seed = seed.Paused(s.found[i])
+		if inCluster && seed.IsCommand() && !s.watch.runs(i) {
+			seed, s.skips = seed.Paused(s.found[i]), true
 		}
 		seeds[i] = seed.AsService(prefixes, own)
 	}
 	return seeds
 }
 
+// isInCluster reports whether the node has members, and needs no join. A node that is the only seed never joins. It
+// goes on looking for other seeds for as long as a list from before its start may be cached.
+func (s *Search) isInCluster(now member.Time) bool {
+	return s.Machine.Live() > 1 && (s.joined || (s.isOnlySeed() && now.Sub(0) > cacheMax))
+}
+
 // Stop ends the search.
-func (s *Search) Stop() { s.next, s.stopped = member.Never, true }
+func (s *Search) Stop() { s.next, s.watch.next, s.stopped = member.Never, member.Never, true }
 
 // Cause returns why the seeds last refused to let the node join, or did not answer; nil if it is
 // not known.
 func (s *Search) Cause() error { return s.cause }
 
 // Problem says why the node has not joined its cluster. It is empty if it has, or if there is none to
-// join. It leaves out what commands have printed, which may be secret.
+// join. It leaves out what commands have printed, which may be secret. Former peers that do not answer are missing
+// members, so a node without seeds has a problem only if it is refused.
 func (s *Search) Problem() string {
 	if s.joined || s.isOnlySeed() || s.stopped || len(s.seeds) == 0 {
+		return ""
+	}
+	if len(s.Seeds) == 0 && !s.wasRefused {
 		return ""
 	}
 	known := slices.DeleteFunc([]string{s.refusal, s.lookup}, func(text string) bool { return text == "" })
@@ -207,6 +227,9 @@ func (s *Search) Doubt() string {
 
 // LedBack notes that an address has led to the node itself.
 func (s *Search) LedBack(now member.Time, addr netip.AddrPort) { s.ledBack[addr] = now }
+
+// Refused notes that a node of the cluster has answered a join, and has not let this node in.
+func (s *Search) Refused() { s.wasRefused = true }
 
 // LedOn notes that an address has led to another node.
 func (s *Search) LedOn(addr netip.AddrPort) {
@@ -243,7 +266,9 @@ func (s *Search) rechecks() []netip.AddrPort {
 // lookup has failed, and the configured seeds have no address but those of the node itself. If no seeds are
 // configured, those of an earlier epoch count.
 func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.AddrPort, alone bool) {
-	if problem := describe(res.Errs); problem != s.problem {
+	problem := describe(res.Errs)
+	mayPersist := problem == "" && s.skips // the command that has failed has not run again
+	if problem != s.problem && !mayPersist {
 		s.problem = problem
 		if problem == "" {
 			s.Log.Info("seeds resolved", "addrs", len(res.Addrs))
@@ -253,6 +278,9 @@ func (s *Search) Resolved(res resolve.Resolution) (others, contacts []netip.Addr
 	}
 	s.resolved, s.lookup = true, describe(resolve.WithoutOutput(res.Errs))
 	s.pod.resolving = false
+	if s.watch.isOn {
+		s.watch.known = resolve.Distinct(s.found)
+	}
 	s.lookups = catchup.Resolved
 	for i, err := range res.Errs {
 		outcome := catchup.Resolved
@@ -303,6 +331,7 @@ func (s *Search) Found() catchup.Seeds {
 	own := slices.DeleteFunc(slices.Concat(s.found[:len(s.Seeds)]...), func(a netip.AddrPort) bool { return !s.IsOwn(a) })
 	seeds.Listed = len(own) > 0
 	seeds.Local = seeds.Listed && len(slices.DeleteFunc(own, isLocalhost)) == 0
+	seeds.Remote = slices.ContainsFunc(s.seeds[:len(s.Seeds)], func(seed resolve.Seed) bool { return !seed.IsLoopback() })
 	seeds.Remembered = slices.DeleteFunc(slices.Clone(seeds.Addrs), func(a netip.AddrPort) bool {
 		_, is := slices.BinarySearchFunc(configured, a, netip.AddrPort.Compare)
 		return is
@@ -375,10 +404,11 @@ func (s *Search) Asked(now member.Time, errs []error) {
 	switch {
 	case s.stopped:
 		return
+	case s.isInCluster(now):
 	case !s.joined:
 		wait = min(RetryMin<<min(s.failures, 10), RetryMax)
 		s.failures++
-	case s.Machine.Live() == 1:
+	default:
 		wait = IntervalAlone
 	}
 	s.next = now.Add(wait/2 + rand.N(wait))

@@ -23,6 +23,10 @@ type members int
 
 func (m members) Live() int { return int(m) }
 
+func (m members) Rank() int { return 0 }
+
+func (m members) StrangeAddrs(addrs []netip.AddrPort) []netip.AddrPort { return addrs }
+
 func (m members) Contact() (netip.AddrPort, bool) { return addr("10.0.0.99:1"), m > 1 }
 
 var (

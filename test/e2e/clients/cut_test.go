@@ -84,8 +84,10 @@ func TestClientsOnBothSidesOfACut(t *testing.T) {
 		host := lab.Host(i)
 		a := &agent{t: t, host: host, name: fmt.Sprintf("n%d", i+1), args: []string{
 			"--bind", fmt.Sprintf("%s:7946", host.Addr()), "--http", "127.0.0.1:8500", "--dns", "off", "--secret", secret,
-			"--join", fmt.Sprintf("%s:7946", lab.Host(0).Addr()),
 		}}
+		if i > 0 { // without seeds, the first agent starts the cluster at once
+			a.args = append(a.args, "--join", fmt.Sprintf("%s:7946", lab.Host(0).Addr()))
+		}
 		a.offerWeb(8001 + i)
 		all = append(all, a)
 	}

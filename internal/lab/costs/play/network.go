@@ -52,8 +52,10 @@ func newNetwork(c cell.Cell, seed uint64) *network {
 	return n
 }
 
+// address returns a loopback address, because new nodes with other seeds wait 15 s for a running cluster. That fixed wait
+// would hide what a start costs.
 func address(i int) netip.AddrPort {
-	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(i >> 8), byte(i), 1}), 7946)
+	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, byte(i >> 8), byte(i), 2}), 7946)
 }
 
 func index(addr netip.AddrPort) int {

@@ -89,6 +89,9 @@ func startCluster(t *testing.T, prefix string) *cluster {
 			"--bind", fmt.Sprint(netlab.Addr(size+i), ":7946"), "--join", fmt.Sprint(netlab.Addr(size), ":7946"),
 			"--etcd", strings.Join(slices.Concat(urls[i:], urls[:i]), ","), "--etcd-prefixes", prefix))
 	}
+	await(t, "the start of the cluster", func() error {
+		return c.agents[0].call(t.Context(), "POST", agentURL+"hearsay/bootstrap", "{}", new(struct{}))
+	})
 	for _, a := range c.agents {
 		await(t, "the first write", func() error { return a.call(t.Context(), "DELETE", agentURL+"kv/"+prefix+"none", "", new(bool)) })
 	}
