@@ -13,6 +13,7 @@ import (
 // If this test fails, a field or a method leads from Node to another generic type; see driverOf.
 func TestAnImporterCompilesFewFunctions(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	const (
 		most    = 300
 		program = `package app

@@ -25,6 +25,7 @@ func sharingTokens(t *testing.T) (change func(*Config), query string) {
 
 func TestAWriteOfATokenIsInEffectAtTheSecondaryThatAnswersIt(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	t.Parallel()
 	ruled, token := sharingTokens(t)
 	w := newWorld(t, "eu", "us")

@@ -11,6 +11,7 @@ import (
 
 func TestAChangedRemoteItemExceedsAllEarlierIndexes(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	t.Parallel()
 	allowKeys := func(c *Config) { c.GatewayAllow = []string{"keys"} }
 	w := newWorld(t, "us", "us", "eu", "eu")

@@ -73,6 +73,7 @@ func TestAnAgentThatWaitsForAMemberSaysSo(t *testing.T) {
 
 func TestMembersThatMissedARotationTogetherReportTheKey(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	first := start(t, config("first", secret(t)))
 	without := rotation.Members{"b", "c"}
 	var skipped []Config

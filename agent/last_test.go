@@ -19,6 +19,7 @@ import (
 
 func TestARestartedAgentTrustsItsStoredTokensOnlyIfNoPeerCanHaveGoneOn(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, c := range []struct {
 		name, peer, seed string // peer is the state in which the agent has last seen its peer
 		strict, trusts   bool

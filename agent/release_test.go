@@ -118,6 +118,7 @@ func TestOnlyItsOwnerGetsTheDataOfARelease(t *testing.T) {
 // metadata, the members that it knew, and the shared facts, deletions included.
 func TestDataOfEveryReleaseIsWhole(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, release := range releases.All(t) {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
@@ -258,6 +259,7 @@ func checkTokens(t *testing.T, a *Agent) {
 
 func TestTokensOfEveryReleaseKeepTheirRights(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, release := range releases.Since(t, "5441aec") {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
@@ -328,6 +330,7 @@ func TestRecordsInBackupsOfEveryReleaseAreRestored(t *testing.T) {
 
 func TestRolesAndReadableSecretsOfEveryReleaseAreKept(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for _, release := range releases.Since(t, "3ce7098") {
 		t.Run(release+"/directory", func(t *testing.T) {
 			t.Parallel()

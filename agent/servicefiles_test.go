@@ -396,6 +396,7 @@ func TestAServiceDoesNotPassWithoutACheckThatGivesItsNameForItsID(t *testing.T) 
 
 func TestAStartOffersNoNewServiceBesideACheckOfAnUnknownService(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	checkOf := func(id string) string {
 		return `check { name = "up", service_id = "` + id + `", ttl = "1h", status = "passing" }`
 	}

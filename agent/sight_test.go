@@ -63,6 +63,7 @@ func TestFaultyRecordsAreObservedUntilTheyAreDeleted(t *testing.T) {
 
 func TestTheFaultsOfAReloadAreObservedUntilTheyAreCorrected(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	t.Parallel()
 	cfg := config("a", secret(t))
 	cfg.TokenFile = filepath.Join(t.TempDir(), "token")

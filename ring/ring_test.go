@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hearsay-gossip/hearsay/internal/frontend/placement"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -247,6 +248,7 @@ func without(all, some []member.NodeID) []member.NodeID {
 
 // When one of n members goes, only its share of the keys moves.
 func TestOneOfManyMovesItsShare(t *testing.T) {
+	testsize.Medium(t)
 	const n, keys = 20, 20_000
 	all := cluster(n, 1)
 	r := mustNew(t, Options{}, all)

@@ -312,6 +312,7 @@ func TestAHandlerGetsNoQuestionOfAnotherTopicOrAfterItsEnd(t *testing.T) {
 }
 
 func TestASimulatedRequestTakesATimeout(t *testing.T) {
+	testsize.Medium(t)
 	lab := New(t, Options{Nodes: 2, Seed: 1})
 	from, to := lab.Node(0), lab.Node(1)
 	to.Questions()

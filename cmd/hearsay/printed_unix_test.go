@@ -126,6 +126,7 @@ func replacementOf(t *testing.T, watch string) string {
 
 func TestPrintedWatchesGetWhatConsulsGot(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	m := newTokenMove(t)
 	m.byVariables("hearsay kv put app/mode 1; hearsay kv put -- -x 1")
 	cl := m.client()
@@ -181,6 +182,7 @@ func TestThePrintedUndoOfAPrefixLeavesOtherKeysAlone(t *testing.T) {
 
 func TestADeletionThatMissesAFolderPrintsTheCommandForIt(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	m := newTokenMove(t)
 	m.byVariables("for key in config/a configure -x/a app app/a empty/ empty/a; do hearsay kv put -- $key 1; done")
 	if out := m.byVariables("for key in conf none/ app empty/; do hearsay kv delete $key; done"); out != "" {

@@ -9,9 +9,11 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 func TestConsulsCommandsGetTheirCounterparts(t *testing.T) {
+	testsize.Medium(t)
 	for line, want := range map[string]string{
 		"agent -dev":                        `unknown flag -dev, did you mean "--dev"?; see hearsay agent --help`,
 		"agent --name -d --insecure -dev":   `unknown flag -dev, did you mean "--dev"?`,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
 
@@ -63,6 +64,7 @@ func (w *world) requireRuns(want int, when string, settle time.Duration) {
 }
 
 func TestJobsKeepRunningThroughFailures(t *testing.T) {
+	testsize.Medium(t)
 	w := newWorld(t)
 	w.requireRuns(1, "at first", 0)
 	_ = w.Node(1).Shutdown(t.Context())

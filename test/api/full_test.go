@@ -9,9 +9,11 @@ import (
 
 	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/core/catchup"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 func TestANodeBeyondMembersMaxIsNotReadyUntilThereIsRoom(t *testing.T) {
+	testsize.Medium(t)
 	for name, seeds := range map[string][]int{"one seed": {1}, "the surplus nodes are seeds, too": {1, 2, 4, 5}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

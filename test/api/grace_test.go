@@ -10,12 +10,14 @@ import (
 	"time"
 
 	. "github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/ring"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
 )
 
 func TestARealMemberKeepsItsPlaceDuringItsGracePeriod(t *testing.T) {
+	testsize.Medium(t)
 	// Metadata that does not fit into a datagram arrives after the member's record.
 	for _, padding := range []int{0, 20_000} {
 		synctest.Test(t, func(t *testing.T) {

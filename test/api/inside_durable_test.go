@@ -19,6 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/frontend/kv"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/sim"
 	"github.com/hearsay-gossip/hearsay/typed"
 )
@@ -113,6 +114,7 @@ func (n crashable) survives(t *testing.T, call writeCall, terms Terms) bool {
 }
 
 func TestEveryWriteSurvivesACrashUnlessItHasNoSync(t *testing.T) {
+	testsize.Medium(t)
 	for name, call := range everyWrite {
 		for _, noSync := range []bool{false, true} {
 			onBothKinds(t, fmt.Sprintf("%s/NoSync=%t", name, noSync), func(t *testing.T, n crashable) {

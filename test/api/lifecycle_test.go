@@ -130,6 +130,7 @@ func TestCloseIsIdempotentAndConcurrent(t *testing.T) {
 // TestStartAndCloseLeaveNothingBehind compares the process before and after
 // many nodes, one in twenty of which joined a cluster.
 func TestStartAndCloseLeaveNothingBehind(t *testing.T) {
+	testsize.Medium(t)
 	rounds := testsize.Pick(500, 500, 10_000)
 	network := mem.NewNetwork(mem.Options{})
 	cycle := func(rounds int) {

@@ -44,6 +44,7 @@ func TestEveryNodeFindsAService(t *testing.T) {
 // rounds.
 func TestAChangeOfHealthIsEverywhereAtOnce(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	inCluster(t, 50, func(t *testing.T, c *cluster) {
 		c.must(c.Register(webService("web-1"), false))
 		c.pass(10 * time.Second)

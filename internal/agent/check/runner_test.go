@@ -49,6 +49,7 @@ func inTime(t *testing.T, slots int, ask func(context.Context, *catalog.Definiti
 
 func TestThousandsOfChecksKeepTheirIntervals(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	ask := func(context.Context, *catalog.Definition) result {
 		time.Sleep(20 * time.Millisecond)
 		return passing("fine")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // The same definitions, as HCL and as JSON.
@@ -295,6 +296,7 @@ func TestWhatIsDoubtfulHasAWarningWithItsLine(t *testing.T) {
 }
 
 func TestLimitsAreTrue(t *testing.T) {
+	testsize.Medium(t)
 	nested := func(n int) string { return strings.Repeat("[", n) + strings.Repeat("]", n) }
 	for text, want := range map[string]string{
 		"a = " + nested(depthMax):                           "<nil>",

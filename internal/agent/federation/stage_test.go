@@ -271,6 +271,7 @@ func TestAKeptResponseNeedsTheRightsThatFetchedIt(t *testing.T) {
 
 func TestAFullTableRefusesNothing(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	withWatches(t, func(t *testing.T, ws *stage, f *far) {
 		var all []<-chan result
 		for i := range watchesMax + 10 {

@@ -153,6 +153,7 @@ func (a *ruled) peek(secret, method, path, body, shown string) (status int, text
 // that has only those that it needs.
 func TestEachEndpointAsksForItsPermission(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	a := ruledAgent(t, "self", tokens.Enforce, func(c *Config) {
 		c.Pprof, c.Demo, c.Node = true, http.NotFoundHandler(), talkative{c.Node}
 	})

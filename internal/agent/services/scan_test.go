@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // published returns the metadata of an agent whose services have all that is usual.
@@ -50,6 +52,7 @@ func scans(t *testing.T, prefix string, value []byte) bool {
 }
 
 func TestTheScannerReadsWhatAgentsWrite(t *testing.T) {
+	testsize.Medium(t)
 	for key, value := range published(t) {
 		prefix, _, _ := parseKey(key)
 		if !scans(t, prefix, value) {

@@ -125,6 +125,7 @@ func (n *node) checkInvariants(t *testing.T) {
 }
 
 func TestALossOfThirtyPercentIsRepaired(t *testing.T) {
+	testsize.Medium(t)
 	w := newWorld(t, 50, 3)
 	w.delay, w.loss = milliseconds(5, 5), 300
 	w.acquainted(15 * time.Millisecond)

@@ -111,6 +111,7 @@ func keyOf(n int) string {
 // changes.
 func TestMapAndViewsAreThoseOfAModel(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for seed := range uint64(80) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		keys, deletes := 1<<r.IntN(14), r.IntN(90)

@@ -127,6 +127,7 @@ func crashes(wrap func(*snapshottest.Disk) snapshot.FS) (runs int, err error) {
 
 func TestLogLosesNothingAcknowledgedInACrashAtEveryCall(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	runs, err := crashes(func(d *snapshottest.Disk) snapshot.FS { return d })
 	if t.Logf("%d runs", runs); err != nil || runs < 1000 {
 		t.Error(err)

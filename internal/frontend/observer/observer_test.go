@@ -10,6 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/core/effect"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/ring"
@@ -117,6 +118,7 @@ func TestANewNodeDoesNotHoldWhomTheOthersHaveDropped(t *testing.T) {
 
 // No list names the first member until the others have died, and a node starts just then.
 func TestAnOldDeathDoesNotShortenTheHoldOfANewNode(t *testing.T) {
+	testsize.Medium(t)
 	for _, after := range []time.Duration{5500 * time.Millisecond, 6 * time.Second, 6500 * time.Millisecond} {
 		c := start(t, 12, 1)
 		c.lose(11)

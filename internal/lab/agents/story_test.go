@@ -36,6 +36,7 @@ var fixedStories = []string{
 
 func TestClientsOfAgentsSeeTheTruth(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	var mu sync.Mutex
 	judged := make(map[string]int)
 	t.Cleanup(func() {

@@ -16,6 +16,7 @@ import (
 // with their ports. hearsay finds the same for each.
 func TestGeneratedNamesFindWhatConsulFinds(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	t.Parallel()
 	labels := []string{"web", "_web", "_tcp", "v1", "_v1", "service", "dc1"}
 	names := slices.Clone(labels)

@@ -21,6 +21,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/agent"
 	"github.com/hearsay-gossip/hearsay/internal/lab/ports"
 	"github.com/hearsay-gossip/hearsay/internal/lab/releases"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 const (
@@ -30,6 +31,7 @@ const (
 )
 
 func TestRequestsGetTheStatusOfTheLastRelease(t *testing.T) {
+	testsize.Medium(t)
 	var changed []string
 	for _, c := range readClients(t) {
 		for _, s := range c.sessions {

@@ -20,7 +20,10 @@ var (
 	shrink  = flag.Bool("shrink", false, "shorten each story that breaks a rule")
 )
 
-func TestProgramsOnRealNodesSeeTheTruth(t *testing.T) { playAll(t, playReal) }
+func TestProgramsOnRealNodesSeeTheTruth(t *testing.T) {
+	testsize.Medium(t)
+	playAll(t, playReal)
+}
 
 func TestProgramsOnSimulatedNodesSeeTheTruth(t *testing.T) { playAll(t, playSimulated) }
 

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/core"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // If they did, a full table would drop the sessions of live members as readily as those of forgotten ones.
 func TestTheSessionsOfAForgottenMemberNoLongerCount(t *testing.T) {
+	testsize.Medium(t)
 	synctest.Test(t, func(t *testing.T) {
 		a, b, _ := startTwo(t)
 		members := func() int64 { // package seal has no other use for an accessor

@@ -13,6 +13,7 @@ var starts = flag.Int("starts", 12, "how many schedules of first starts to play"
 
 func TestFirstStartsKeepTheGuarantees(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	checked := 0
 	for seed := range Seed(*starts) {
 		result, err := Run(drawKind(testseed.Shift(seed), Limits{}, (*drawing).firstStarts), Options{})

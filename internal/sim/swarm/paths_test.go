@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/internal/sim/oracle"
 	"github.com/hearsay-gossip/hearsay/sim"
 )
@@ -38,6 +39,7 @@ func TestWhichPathsAreUsable(t *testing.T) {
 
 // Each half failure of a host lasts until the bounds of the guarantees have passed, and breaks none.
 func TestDataFlowsAroundEachHalfFailure(t *testing.T) {
+	testsize.Medium(t)
 	host := []int{2}
 	for _, op := range halfFailures {
 		in, out := Fault{ID: 1, To: host}, Fault{ID: 2, From: host}

@@ -136,6 +136,7 @@ func hashes() string {
 // Every schedule that ever failed now passes, and its file records why it failed.
 func TestRegressions(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	files, err := filepath.Glob("../../../sim/testdata/regressions/*.json")
 	if err != nil || len(files) == 0 {
 		t.Fatal("no regressions", err)

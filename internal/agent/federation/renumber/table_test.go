@@ -42,6 +42,7 @@ func pairsIn(t *testing.T, body []byte) (pairs []api.KVPair) {
 
 // Clients follow a list and single keys, while gateways change and lag, and the agent forgets requests and restarts.
 func TestAClientThatTakesOnlyHigherIndexesMissesNoChange(t *testing.T) {
+	testsize.Medium(t)
 	keys := []string{"a", "b", "c"}
 	for seed := range uint64(100) {
 		random, now := rand.New(rand.NewPCG(seed, 0)), birth

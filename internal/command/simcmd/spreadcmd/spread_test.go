@@ -13,6 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/clitest"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/meter"
 	"github.com/hearsay-gossip/hearsay/internal/command/simcmd/picture"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/internal/sim/epidemic"
 )
 
@@ -57,7 +58,10 @@ var golden = map[string]string{
 	"one-small-trial": "--nodes 12 --trials 1 --fanout 1 --protocol push-pull",
 }
 
-func TestOutputIsGolden(t *testing.T) { clitest.Golden(t, golden, run, nil) }
+func TestOutputIsGolden(t *testing.T) {
+	testsize.Medium(t)
+	clitest.Golden(t, golden, run, nil)
+}
 
 // Each message names the flag, the value and what is allowed, before anything
 // runs.

@@ -64,6 +64,7 @@ func TestSwarmPrintsWhatItDid(t *testing.T) {
 }
 
 func TestReplayPrintsTheConversation(t *testing.T) {
+	testsize.Medium(t)
 	file := filepath.Join(t.TempDir(), "s.json")
 	s := swarm.Draw(3, swarm.Limits{Nodes: 5})
 	s.Found = &swarm.Found{Invariant: "L1", What: "was found"}

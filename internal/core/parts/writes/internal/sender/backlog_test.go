@@ -15,6 +15,7 @@ import (
 // A batch that is too large could never be sent, and would hold up all later ones.
 func TestDeletionsOfLongKeysFitTheirBroadcast(t *testing.T) {
 	testsize.Slow(t)
+	testsize.Medium(t)
 	for first := 1; first <= wire.SharedKeyMax; first += 16 { // moves the end of the batch
 		var b backlog
 		add := func(_ member.Time, e *facts.Entry) bool {
