@@ -22,6 +22,7 @@ export GOFLAGS := $(shell tools/goflags)
 else
 export SMALL_TESTS ?= 1
 TOOLEXEC = -toolexec="'$(CURDIR)/tools/nodwarf'"
+NOINLINE = $(if $(SMALL_TESTS),tools/noinline)
 endif
 
 .PHONY: check test race lint pin vuln fuzz stores fleet spot swarm canary mutants model bench benchstat e2e golden cross test32 picture packages tag fmt
@@ -31,7 +32,7 @@ check: ## the rules of the tree; tests and the linter for the edited packages
 
 # The linter has vet.
 test: ## the small tests of all packages; SMALL_TESTS= adds the medium tests, and LARGE_TESTS=1 runs all
-	$(GO) test $(TOOLEXEC) -vet=off -p $$(tools/jobs) -parallel $$(tools/jobs) $(PKG)
+	$(NOINLINE) $(GO) test $(TOOLEXEC) -vet=off -p $$(tools/jobs) -parallel $$(tools/jobs) $(PKG)
 
 # The detector would make each of the hundreds of commands in the scripts of cmd/hearsay sleep for a
 # second at its end.
