@@ -39,6 +39,8 @@ type Handler struct {
 	Topic   string // empty for all topics
 	Limit   int    // of the jobs that run at once
 	Queries bool   // it takes the queries of [Table.OfferQuery], too
+	// OwesNothing is set if a node that leaves need not deliver the replies; see [WithoutDebt].
+	OwesNothing bool
 	// Context ends when the handler takes no more jobs.
 	Context interface{ Err() error }
 	// Run begins a job, which must later end with [Table.Finish] or [Table.Skip]. Run must not call the table.

@@ -143,7 +143,7 @@ func (t *Table) Unfinished() (owed int, isBusy bool) {
 	for id, s := range t.open {
 		v, known := t.Machine.Lookup(id.Asker)
 		isWaiting := known && !v.Claim.State.Gone() && v.Claim.Epoch <= id.Epoch && now < s.deadline
-		if isWaiting && s.pending > 0 {
+		if isWaiting && s.isOwed && s.pending > 0 {
 			owed++
 		}
 	}

@@ -57,7 +57,7 @@ type served struct {
 	pending  int           // the handlers and readers that have neither answered nor declined
 	failure  wire.CallKind // the reply if none of them answers
 	text     string        // of that reply
-	isLate   bool          // it has arrived after the node began to leave
+	isOwed   bool          // a node that leaves waits for the reply, unless the request is late or its handler owes nothing
 }
 
 // fail notes a reason why the request may get no answer. An error of a handler outweighs all others, since it tells
@@ -83,7 +83,7 @@ func (t *Table) onRequest(e *core.Event) {
 	if _, isCanceled := t.canceled[id]; isCanceled || e.Elapsed <= 0 {
 		return
 	}
-	s := &served{id: id, topic: e.Key, timeout: e.Elapsed, deadline: now.Add(e.Elapsed), failure: wire.CallUnhandled}
+	s := &served{id: id, topic: e.Key, timeout: e.Elapsed, deadline: now.Add(e.Elapsed), failure: wire.CallUnhandled, isOwed: true}
 	if t.open == nil {
 		t.open = make(map[ID]*served)
 	}
@@ -93,7 +93,7 @@ func (t *Table) onRequest(e *core.Event) {
 	case e.Done:
 		t.refuse(s, wire.CallRestarted, "")
 	case t.life.isLeaving:
-		s.isLate = true
+		s.isOwed = false
 		t.refuse(s, wire.CallBusy, leavingText)
 	case len(t.open) > openMax || t.backlog[e.ID][e.Key] >= backlogMax:
 		t.refuse(s, wire.CallBusy, "")
@@ -111,6 +111,7 @@ func (t *Table) offer(now core.Time, s *served, q *view.Question) bool {
 		switch {
 		case !h.wants(q.Topic):
 		case t.admit(now, h, &Job{Question: *q, request: s}):
+			s.isOwed = s.isOwed && !h.OwesNothing
 			taken++
 		default:
 			full++
@@ -179,7 +180,7 @@ func (t *Table) reply(s *served, kind wire.CallKind, payload []byte) {
 		return
 	}
 	call := wire.Call{Kind: kind, Epoch: id.Epoch, Number: id.Seq - wire.DirectSeq}
-	r := &reply{outgoing.Message{To: id.Asker, Topic: s.topic, Payload: payload, Call: call}, s.deadline, !s.isLate}
+	r := &reply{outgoing.Message{To: id.Asker, Topic: s.topic, Payload: payload, Call: call}, s.deadline, s.isOwed}
 	t.send(id, r, s)
 }
 

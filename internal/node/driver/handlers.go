@@ -28,7 +28,7 @@ func (d *Driver) Handle(ctx context.Context, h Handler) {
 		p.parent = context.WithoutCancel(ctx)
 	}
 	ctx, cancel := d.Within(ctx)
-	p.queue = request.Handler{Topic: h.Topic, Limit: h.Limit, Queries: !h.IsMethod, Context: ctx, Run: p.run}
+	p.queue = request.Handler{Topic: h.Topic, Limit: h.Limit, Queries: !h.IsMethod, OwesNothing: request.OwesNothing(ctx), Context: ctx, Run: p.run}
 	_ = d.Do(ctx, func(l *Loop) { l.Requests.Add(&p.queue) }) // after an error, ctx has ended or is about to
 	context.AfterFunc(ctx, func() {
 		cancel()
