@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -48,7 +49,11 @@ type Keeper struct {
 	former member.Epoch // the last one of the previous run; 0: none
 	// disowned is the metadata of another node that had the directory.
 	disowned []Fact
+	lineage  uint64
 }
+
+// Lineage returns a random number that the directory keeps for as long as only releases run with it that know the files of maps.
+func (k *Keeper) Lineage() uint64 { return k.lineage }
 
 // OpenState locks a directory, and returns its keeper and the state found there. State.Epoch is the new
 // epoch for this start, which is on disk when Open returns, but see Config.Lenient. State.Left is returned as it was saved,
@@ -64,6 +69,8 @@ func OpenState(cfg Config) (*Keeper, State, error) {
 		return nil, State{}, err
 	}
 	s, err := decode(records)
+	lineage := cmp.Or(s.lineage, cfg.Random|1)
+	s.lineage = 0
 	var disowned []Fact
 	if !report.Former.IsZero() {
 		cfg.Logger.Info("data directory belonged to another node: its shared facts and peers are kept, its metadata is not",
@@ -77,7 +84,7 @@ func OpenState(cfg Config) (*Keeper, State, error) {
 	}
 	if err == nil {
 		kept := s
-		kept.Left = false
+		kept.Left, kept.lineage = false, lineage
 		err = store.Save(kept.records())
 	}
 	if err != nil && (!cfg.Lenient || !errno.IsDiskFault(err)) {
@@ -86,7 +93,7 @@ func OpenState(cfg Config) (*Keeper, State, error) {
 	if err := losses(cfg.Logger.With("dir", cfg.Dir), report); err != nil {
 		cfg.Logger.Warn("state was damaged", "dir", cfg.Dir, "err", err)
 	}
-	k := &Keeper{Saver: newSaver(store, cfg), former: former, disowned: disowned}
+	k := &Keeper{Saver: newSaver(store, cfg), former: former, disowned: disowned, lineage: lineage}
 	_ = k.note(err) // the first save of Run tries again
 	return k, s, nil
 }
@@ -111,7 +118,7 @@ func (k *Keeper) Run(collect func() State) {
 		if s.Epoch == 0 {
 			return nil, nil
 		}
-		s.Left = k.left.Load()
+		s.Left, s.lineage = k.left.Load(), k.lineage
 		sum := checksum(s.records())
 		if sum == last && time.Since(lastAt) < SaveDelay && !whole { // whole is set after a failure
 			return func(func(snapshot.Record) bool) {}, nil

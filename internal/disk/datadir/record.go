@@ -32,6 +32,8 @@ type State struct {
 	// CatchUp says whether the shared facts are those of a cluster. It is nil before the first start, and
 	// if release 0.5 or an earlier one has written the state; see [catchup.Presumed].
 	CatchUp *catchup.Saved
+
+	lineage uint64 // see [Keeper.Lineage]
 }
 
 // KnowsItsCluster reports whether the node has finished an initial sync, and returns to its peers by itself.
@@ -78,6 +80,7 @@ const (
 	recordLeave   // follows the record of its peer; earlier releases skip it
 	recordCatchUp // release 0.5 skips it
 	recordAbsence // follows the record of its peer; release 0.11 skips it
+	recordLineage // release 0.11 drops it, since it saves only the records that it knows
 )
 
 // ErrRecord is returned for a record that is undamaged but does not decode, since another program
@@ -100,6 +103,9 @@ func (s *State) records() iter.Seq[snapshot.Record] {
 			return
 		}
 		if s.CatchUp != nil && !emit(recordCatchUp, s.CatchUp.Append(b)) {
+			return
+		}
+		if s.lineage != 0 && !emit(recordLineage, binary.BigEndian.AppendUint64(b, s.lineage)) {
 			return
 		}
 		for _, f := range s.Facts {
@@ -179,6 +185,10 @@ func decode(records []snapshot.Record) (State, error) {
 		case recordEpoch:
 			if ok = len(r.Payload) == 8; ok {
 				s.Epoch = member.Epoch(binary.BigEndian.Uint64(r.Payload))
+			}
+		case recordLineage:
+			if ok = len(r.Payload) == 8; ok {
+				s.lineage = binary.BigEndian.Uint64(r.Payload)
 			}
 		case recordLeft:
 			if ok = len(r.Payload) == 1 && r.Payload[0] <= 1; ok {
