@@ -133,6 +133,7 @@ func BenchmarkMemory(b *testing.B) {
 
 func heapInUse() float64 {
 	runtime.GC()
+	runtime.GC() // the second empties the pools
 	var stats runtime.MemStats
 	runtime.ReadMemStats(&stats)
 	return float64(stats.HeapAlloc)

@@ -1,50 +1,90 @@
 package shard
 
 import (
-	"bytes"
-	"encoding/json"
+	"errors"
+	"fmt"
+	"unsafe"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/codec"
+	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 	"github.com/hearsay-gossip/hearsay/typed"
 )
 
-// codecs returns the codec for values, and the one for values that will be encoded again.
-func (o Options[V]) codecs() (values, whole typed.Codec[V]) {
-	for _, c := range []any{o.Codec, rawCodec[string]{}, rawCodec[[]byte]{}} {
-		if c, fits := c.(typed.Codec[V]); fits {
-			return c, c
+// coder converts between values and what a map stores. Strings and bytes are stored as they are, and other types as JSON, unless the
+// program has a codec of its own.
+type coder[V any] struct{ own typed.Codec[V] }
+
+// encode returns bytes that must not be changed. With JSON, they include the fields that V lacked in earlier values.
+func (c coder[V]) encode(value V, unknown ...codec.Unknown) (encoded []byte, err error) {
+	text, isString := any(&value).(*string)
+	bytes, isBytes := any(&value).(*[]byte)
+	switch {
+	case c.own != nil:
+		encoded, err = c.own.Encode(value)
+	case isString:
+		return unsafe.Slice(unsafe.StringData(*text), len(*text)), nil // a copy would double the cost of a large value
+	case isBytes:
+		return *bytes, nil
+	default:
+		encoded, err = codec.JSON[V]{}.EncodeWith(value, unknown...)
+	}
+	switch {
+	case errors.Is(err, codec.ErrNoPlace):
+		return nil, fmt.Errorf("%w: %w", typed.ErrDecode, err)
+	case err != nil:
+		return nil, fmt.Errorf("encode: %w", err)
+	}
+	return encoded, nil
+}
+
+func (c coder[V]) decode(encoded string) (V, error) {
+	value, _, err := c.decodeIf(encoded, false)
+	return value, err
+}
+
+// decodeAll is for values that will be encoded again.
+func (c coder[V]) decodeAll(encoded string) (V, codec.Unknown, error) {
+	return c.decodeIf(encoded, true)
+}
+
+func (c coder[V]) decodeIf(encoded string, wantsUnknown bool) (value V, unknown codec.Unknown, err error) {
+	text, isString := any(&value).(*string)
+	bytes, isBytes := any(&value).(*[]byte)
+	switch {
+	case c.own != nil:
+		value, err = c.own.Decode([]byte(encoded))
+	case isString:
+		*text = encoded
+	case isBytes:
+		*bytes = []byte(encoded)
+	case wantsUnknown:
+		value, unknown, err = codec.JSON[V]{}.DecodeAll([]byte(encoded))
+	default:
+		value, err = codec.JSON[V]{}.Decode([]byte(encoded))
+	}
+	if err != nil {
+		return *new(V), unknown, fmt.Errorf("%w: %w", typed.ErrDecode, err)
+	}
+	return value, unknown, nil
+}
+
+// merging returns a function that merges encoded values.
+func (c coder[V]) merging(merge func(earlier, later V) V) message.Merge {
+	return func(versions []replica.Version) (string, error) {
+		var merged V
+		unknown := make([]codec.Unknown, len(versions))
+		for i, v := range versions {
+			value, fields, err := c.decodeAll(v.Value)
+			if err != nil {
+				return "", err
+			}
+			if unknown[i] = fields; i > 0 {
+				value = merge(merged, value)
+			}
+			merged = value
 		}
+		encoded, err := c.encode(merged, unknown...)
+		return string(encoded), err
 	}
-	return jsonCodec[V]{}, wholeJSONCodec[V]{}
-}
-
-// rawCodec passes bytes as they are.
-type rawCodec[T string | []byte] struct{}
-
-func (rawCodec[T]) Encode(value T) ([]byte, error) { return []byte(value), nil }
-func (rawCodec[T]) Decode(b []byte) (T, error)     { return T(b), nil }
-
-type jsonCodec[V any] struct{}
-
-func (jsonCodec[V]) Encode(value V) ([]byte, error) { return json.Marshal(value) }
-
-func (jsonCodec[V]) Decode(text []byte) (value V, err error) {
-	err = json.Unmarshal(text, &value)
-	return value, err
-}
-
-// wholeJSONCodec refuses a value that has fields which V lacks, because encoding it again would erase them.
-type wholeJSONCodec[V any] struct{ jsonCodec[V] }
-
-func (c wholeJSONCodec[V]) Decode(text []byte) (value V, err error) {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	if err = decoder.Decode(&value); err == nil {
-		return value, nil
-	}
-	// A field that MarshalJSON computes is unknown too, but comes back.
-	value, errLenient := c.jsonCodec.Decode(text)
-	if again, errAgain := c.Encode(value); errLenient == nil && errAgain == nil && bytes.Equal(again, text) {
-		return value, nil
-	}
-	return value, err
 }

@@ -1,6 +1,11 @@
 package shard
 
-import "time"
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
+	"github.com/hearsay-gossip/hearsay/shard/internal/host"
+)
 
 // WithShards returns options for a map with few shards, which makes a test cheap and lets its keys meet in a shard.
 func WithShards[V any](opts Options[V], shards int) Options[V] {
@@ -8,19 +13,14 @@ func WithShards[V any](opts Options[V], shards int) Options[V] {
 	return opts
 }
 
-// Writers returns the length of the longest version vector of a member.
-func (m *Map[V]) Writers() (most int) {
-	m.host.mu.Lock()
-	defer m.host.mu.Unlock()
-	for _, s := range m.host.shards {
-		most = max(most, len(s.seen))
-	}
-	return most
+// WithDisk returns options for a map whose files are on another file system.
+func WithDisk[V any](opts Options[V], fs snapshot.AppendFS) Options[V] {
+	opts.fs = fs
+	return opts
 }
 
+// Writers returns the length of the longest version vector of a member.
+func (m *Map[V]) Writers() int { return m.part.(*host.Host).Writers() }
+
 // PretendPause makes a member believe that its process has not run for some time.
-func (m *Map[V]) PretendPause(d time.Duration) {
-	m.host.mu.Lock()
-	defer m.host.mu.Unlock()
-	m.host.awake = time.Now().Add(-d)
-}
+func (m *Map[V]) PretendPause(d time.Duration) { m.part.(*host.Host).PretendPause(d) }

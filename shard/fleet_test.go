@@ -13,6 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
@@ -24,24 +25,34 @@ type fleet struct {
 
 	mu        sync.Mutex
 	maps      map[int]*shard.Map[string] // of the latest run of each node
-	all       []*shard.Map[string]       // of all runs
-	closeErrs []error                    // of graceful stops
+	adders    map[int]shard.Op[string, string]
+	disks     map[int]*disk        // of the maps, if the nodes have data directories
+	all       []*shard.Map[string] // of all runs
+	closeErrs []error              // of graceful stops
 }
 
 func newFleet(t *testing.T, cluster hearsaytest.Options, options func(i int) shard.Options[string]) *fleet {
-	f := &fleet{t: t, maps: map[int]*shard.Map[string]{}}
+	f := &fleet{t: t, maps: map[int]*shard.Map[string]{}, adders: map[int]shard.Op[string, string]{}, disks: map[int]*disk{}}
 	also := cluster.Program
 	cluster.Program = func(ctx context.Context, i int, node *hearsay.Node) {
 		if also != nil {
 			also(ctx, i, node)
 		}
-		m, err := shard.Open(ctx, node, "m", options(i))
+		opts := options(i)
+		if cluster.Disks {
+			opts = shard.WithDisk(opts, f.disk(i).mount())
+		}
+		m, err := shard.Open(ctx, node, "m", opts)
 		if err != nil {
 			t.Error(err)
 			return
 		}
+		adder := m.Op("add", func(e *shard.Edit[string], word string) (string, error) {
+			e.Set(e.Value + " " + word)
+			return e.Value, nil
+		})
 		f.mu.Lock()
-		f.maps[i], f.all = m, append(f.all, m)
+		f.maps[i], f.adders[i], f.all = m, adder, append(f.all, m)
 		f.mu.Unlock()
 		<-ctx.Done()
 		crashed := hasStopped(node)
@@ -70,6 +81,13 @@ func (f *fleet) at(i int) *shard.Map[string] {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.maps[i]
+}
+
+// adder returns an operation that does what [adding] does.
+func (f *fleet) adder(i int) shard.Op[string, string] {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.adders[i]
 }
 
 // total adds a number up over all runs.
@@ -120,7 +138,7 @@ func (f *fleet) isSettled() bool {
 				}
 			}
 		}
-		if alive != len(running) || f.at(i).Stats().Moving > 0 || f.at(i).WaitSettled(ended) != nil {
+		if alive != len(running) || f.at(i) == nil || f.at(i).Stats().Moving > 0 || f.at(i).WaitSettled(ended) != nil {
 			return false
 		}
 	}
@@ -149,11 +167,21 @@ func adding(word string) func(string, bool) (string, error) {
 
 // withFleet runs a test on a settled map with few shards. Its Merge shows the order of its arguments, unless opts has one.
 func withFleet(t *testing.T, nodes int, opts shard.Options[string], test func(t *testing.T, f *fleet)) {
+	withCluster(t, hearsaytest.Options{Nodes: nodes}, opts, test)
+}
+
+// withDisks is withFleet for nodes with data directories.
+func withDisks(t *testing.T, nodes int, opts shard.Options[string], test func(t *testing.T, f *fleet)) {
+	withCluster(t, hearsaytest.Options{Nodes: nodes, Disks: true}, opts, test)
+}
+
+func withCluster(t *testing.T, cluster hearsaytest.Options, opts shard.Options[string], test func(t *testing.T, f *fleet)) {
+	cluster.Seed = testseed.Shift(cluster.Seed)
 	if opts.Merge == nil {
 		opts.Merge = func(earlier, later string) string { return earlier + "+" + later }
 	}
 	synctest.Test(t, func(t *testing.T) {
-		f := newFleet(t, hearsaytest.Options{Nodes: nodes}, func(int) shard.Options[string] { return shard.WithShards(opts, 8) })
+		f := newFleet(t, cluster, func(int) shard.Options[string] { return shard.WithShards(opts, 8) })
 		f.settle()
 		test(t, f)
 	})
@@ -211,4 +239,37 @@ func wantError(t *testing.T, err, want error, uncertain bool) {
 	if !errors.Is(err, want) || errors.Is(err, shard.ErrUncertain) != uncertain {
 		t.Fatalf("got %v, want %v, uncertain: %t", err, want, uncertain)
 	}
+}
+
+// zoned puts node i into zone i%zones.
+func zoned(zones int) func(int, *hearsay.Config) {
+	return func(i int, cfg *hearsay.Config) { cfg.Zone = fmt.Sprint("z", i%zones) }
+}
+
+// together calls f for some nodes at the same time.
+func together(nodes []int, f func(i int)) {
+	var running sync.WaitGroup
+	for _, i := range nodes {
+		running.Go(func() { f(i) })
+	}
+	running.Wait()
+}
+
+// elapsed returns how much virtual time a function takes.
+func elapsed(f func()) time.Duration {
+	began := time.Now()
+	f()
+	return time.Since(began)
+}
+
+// keyAt returns a key whose homes begin with some nodes.
+func (f *fleet) keyAt(nodes ...int) string {
+	f.t.Helper()
+	for k := range 1000 {
+		if key := fmt.Sprint("key", k); slices.Equal(f.homes(key)[:len(nodes)], nodes) {
+			return key
+		}
+	}
+	f.t.Fatalf("no key is at %v", nodes)
+	return ""
 }

@@ -22,6 +22,7 @@ const (
 	put
 	update
 	remove
+	operate // an update at the owner
 )
 
 // call is the input of a call. A put sets the value to the word, and an update appends the word. The name of a key says how it is used:
@@ -36,9 +37,9 @@ type call struct {
 }
 
 type result struct {
-	value       string // empty for a missing key
-	err         error
-	callerEnded bool
+	value     string // empty for a missing key
+	err       error
+	isExcused bool // its member was stopping, or others were down
 }
 
 func (r result) mayHaveWritten() bool { return r.err == nil || errors.Is(r.err, shard.ErrUncertain) }
@@ -62,6 +63,11 @@ type history struct {
 func (h *history) record(c call, run func() result) {
 	e := event{call: c, began: h.clock.Add(1)}
 	e.result = run()
+	h.add(e)
+}
+
+// add records an event that has just ended.
+func (h *history) add(e event) {
 	e.ended = h.clock.Add(1)
 	h.eventsMu.Lock()
 	defer h.eventsMu.Unlock()
@@ -88,7 +94,7 @@ var oneKey = porcupine.Model{
 			return r.value == value, value
 		case put:
 			return true, c.word
-		case update:
+		case update, operate:
 			value += " " + c.word
 			return r.err != nil || r.value == value, value
 		}
@@ -101,7 +107,7 @@ func (h *history) checkLinearizable(t *testing.T) {
 	for key, events := range h.byKey() {
 		var operations []porcupine.Operation
 		for _, e := range events {
-			if e.err != nil && !e.callerEnded && !errors.Is(e.err, shard.ErrClosed) {
+			if e.err != nil && !e.isExcused && !errors.Is(e.err, shard.ErrClosed) {
 				t.Errorf("%+v fails at a running member: %v", e.call, e.err)
 			}
 			if e.err != nil {
@@ -127,7 +133,7 @@ func (h *history) checkNothingDropped(t *testing.T) {
 		// may give one up; see [story.watchLosses].
 		isIdle := strings.HasPrefix(key, "idle") && h.lostShards == 0
 		for _, e := range events {
-			writes := e.kind == put || e.kind == update
+			writes := e.kind == put || e.kind == update || e.kind == operate
 			fault := ""
 			switch {
 			case writes && !e.mayHaveWritten() && slices.Contains(words, e.word):
@@ -149,8 +155,28 @@ func (h *history) checkNothingDropped(t *testing.T) {
 	}
 }
 
+// checkCurrent checks guarantee 7: whatever was on which disk, no answer lacks a write that had been acknowledged before the call.
+func (h *history) checkCurrent(t *testing.T) {
+	for key, events := range h.byKey() {
+		if !strings.HasPrefix(key, "set") {
+			continue
+		}
+		for _, e := range events {
+			words := strings.Fields(e.value)
+			lacks := func(earlier event) bool {
+				return earlier.kind != get && earlier.err == nil && earlier.ended < e.began && !slices.Contains(words, earlier.word)
+			}
+			if i := slices.IndexFunc(events, lacks); e.err == nil && i >= 0 {
+				t.Errorf("%+v has missed %+v", e.call, events[i].call)
+				logEvents(t, events)
+				break
+			}
+		}
+	}
+}
+
 func logEvents(t *testing.T, events []event) {
 	for _, e := range events {
-		t.Logf("%d to %d: %s %s: %q, %v", e.began, e.ended, []string{"get", "put", "update", "delete"}[e.kind], e.word, e.value, e.err)
+		t.Logf("%d to %d: %s %s: %q, %v", e.began, e.ended, []string{"get", "put", "update", "delete", "operate"}[e.kind], e.word, e.value, e.err)
 	}
 }

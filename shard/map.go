@@ -5,190 +5,238 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"math/rand/v2"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/base/codec"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/typed"
+	"github.com/hearsay-gossip/hearsay/shard/internal/call"
+	"github.com/hearsay-gossip/hearsay/shard/internal/host"
+	"github.com/hearsay-gossip/hearsay/shard/internal/link"
+	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 )
 
 // Map is one member's access to a sharded map. Its methods are safe for concurrent use. A call waits for the key's
-// owner until its context ends, but at most a minute.
+// owner until its context ends, but at most a minute. A call that release 0.11 lacks fails with [hearsay.ErrTooOld] if
+// the key's owner runs that release.
 type Map[V any] struct {
-	host  *host
-	codec typed.Codec[V]
-	whole typed.Codec[V] // decodes values that will be encoded again
-	merge func(earlier, later V) V
+	name   string
+	part   part
+	calls  *call.Caller
+	values coder[V]
+	terms  Terms
 }
 
-// Open makes the node a member of the map with the given name, until [Map.Close] is called or the node leaves or stops. It returns at once, and
-// ctx does not limit the life of the map. The member takes its share of the keys when the node is ready; see
-// [Map.WaitSettled]. Its zone is the one that the node has now.
+// part is what a member has of a map: a share, or only a connection.
+type part interface {
+	WaitSettled(context.Context) error
+	Close(context.Context) error
+	Keys(yield func(string) bool)
+	Stats() hearsay.ShardStats
+	Register(name string, op host.Operation)
+}
+
+// Open makes the node hold a share of the map with the given name, until [Map.Close] is called or the node leaves or stops. It returns when
+// it has read the node's files of the map, and ctx bounds only that. The member takes its share of the keys when the node is ready; see
+// [Map.WaitSettled]. Its zone is the one that the node has now. Open a map when the program starts, since a member that has not opened it
+// takes over no keys from one that stops.
 //
-// If no listed member has the map open, it may still exist at members that the node has not met:
+// A node without seeds that starts without data may be the restarted seed of a running cluster. If no listed member has the map open, the
+// map then waits until 15 s after the node's start on a LAN, and 30 s on a WAN. It does not wait on a loopback address, or after [hearsay.Node.Bootstrap].
 //
-//   - Nodes that start without a data directory, or with an empty one, may be the restarted seeds of a running cluster. The map
-//     waits until that cluster has had time to find them, which is 15 s after the node's start on a LAN, and 30 s on a WAN.
-//     A node with a loopback address does not wait.
-//   - A node that misses at least half of the cluster of its last run waits until those peers return or are retired.
-//
-// [hearsay.Node.Bootstrap] ends both waits.
-//
-// The map uses the metadata key "shard/NAME", and topics that begin with it. A node can have each name open only once,
-// and needs a MaxMessageSize of at least 512 KiB.
-// Errors: [ErrOptions], [ErrClosed], and that of the context.
+// The map uses the metadata key "shard/NAME", topics that begin with it, and a directory below "maps" in the data directory. A node can have
+// each name open only once, and needs a MaxMessageSize of at least 512 KiB.
+// Errors: [ErrOptions], [ErrClosed], that of the context, and those of a data directory whose files cannot be opened, such as [hearsay.ErrDataFormat].
 func Open[V any](ctx context.Context, node *hearsay.Node, name string, opts Options[V]) (*Map[V], error) {
-	if err := errors.Join(opts.validate(name), ctx.Err()); err != nil {
+	if err := check(ctx, node, opts.validate(name, true)); err != nil {
 		return nil, err
 	}
-	// The node checks the size before it looks for the receiver, so this sends nothing.
-	if errors.Is(node.Send(ctx, member.NodeID{}, name, make([]byte, messageMax)), hearsay.ErrSize) {
-		return nil, fmt.Errorf("%w: the node's MaxMessageSize is below %d", ErrOptions, messageMax)
-	}
-	m := &Map[V]{merge: opts.Merge}
-	m.codec, m.whole = opts.codecs()
-	var err error
-	m.host, err = startHost(node, name, opts.settings(), m.mergeEncoded)
+	values := coder[V]{opts.Codec}
+	h, err := host.Open(ctx, node, opts.config(name, values))
 	if err != nil {
-		return nil, fmt.Errorf("open map %q: %w", name, err)
+		return nil, describeOpen("open", name, err)
 	}
-	return m, nil
+	return &Map[V]{name: name, part: h, calls: h.Calls, values: values}, nil
+}
+
+// Connect gives a node all calls of a map that other members hold. The node gets no keys, and no member waits for it, so it suits stateless
+// front ends. While no member holds the map, its keys are unavailable.
+//
+// Of the options, Codec must fit the stored values, and Copies matters only for [Map.Locate]. Merge, Load and operations run at this node if
+// a key's owner lacks them. The others have no effect. Errors: [ErrOptions], [ErrClosed], and that of the context.
+func Connect[V any](ctx context.Context, node *hearsay.Node, name string, opts Options[V]) (*Map[V], error) {
+	if err := check(ctx, node, opts.validate(name, false)); err != nil {
+		return nil, err
+	}
+	values := coder[V]{opts.Codec}
+	g, err := connect(node, opts.config(name, values))
+	if err != nil {
+		return nil, describeOpen("connect to", name, err)
+	}
+	return &Map[V]{name: name, part: g, calls: g.calls, values: values}, nil
+}
+
+// Remove deletes this node's files of a map, including those that were set aside. The node must not have the map open. Other members
+// no longer wait for these files, so keys of which they were the last copy are lost. Errors: [ErrOptions], [ErrClosed], and those of the disk.
+func Remove(node *hearsay.Node, name string) error {
+	if err := validateName(name); err != nil {
+		return err
+	}
+	return describeOpen("remove", name, host.Remove(node, name))
+}
+
+func check(ctx context.Context, node *hearsay.Node, errOptions error) error {
+	if err := errors.Join(errOptions, ctx.Err()); err != nil {
+		return err
+	}
+	// The node checks the size before it looks for the receiver, so this sends nothing.
+	if errors.Is(node.Send(ctx, member.NodeID{}, "shard", make([]byte, link.MessageMax)), hearsay.ErrSize) {
+		return fmt.Errorf("%w: the node's MaxMessageSize is below %d", ErrOptions, link.MessageMax)
+	}
+	return nil
+}
+
+func describeOpen(verb, name string, err error) error {
+	if errors.Is(err, host.ErrOpen) {
+		err = fmt.Errorf("%w: %w", ErrOptions, err)
+	}
+	if err != nil {
+		return fmt.Errorf("%s map %q: %w", verb, name, err)
+	}
+	return nil
+}
+
+// describe adds the call to an error. It leaves out the key, which may be a secret such as a session ID.
+func (m *Map[V]) describe(call string, err error) error {
+	if err != nil {
+		return fmt.Errorf("map %q: %s: %w", m.name, call, err)
+	}
+	return nil
+}
+
+// Terms are the conditions of a write.
+type Terms struct {
+	// TTL is how long the value lasts, by the clock of the key's owner. 0 means [Options.TTL], and a write with a negative one
+	// fails with [hearsay.ErrTTL].
+	TTL time.Duration
+}
+
+// On returns the same map, whose writes have other terms. They apply to Put, Update, the operations that are declared on the result,
+// and the keys that its reads load.
+func (m *Map[V]) On(terms Terms) *Map[V] {
+	on := *m
+	on.terms = terms
+	return &on
+}
+
+func (m *Map[V]) expiry() (message.Expiry, error) {
+	if m.terms.TTL < 0 {
+		return 0, hearsay.ErrTTL
+	}
+	return message.After(m.terms.TTL), nil
 }
 
 // Get returns the value of a key, and whether the key exists. Errors: [ErrUnavailable], [ErrTooLarge], [ErrClosed],
-// [typed.ErrDecode], and that of the context.
+// [typed.ErrDecode], and those of [Options.Load] and the context.
 func (m *Map[V]) Get(ctx context.Context, key string) (value V, found bool, err error) {
-	value, version, err := m.read(ctx, key, m.codec)
-	return value, version != "", m.describe("get", false, err)
+	encoded, err := m.calls.Get(ctx, key, message.After(m.terms.TTL))
+	if err == nil && encoded.Found {
+		value, err = m.values.decode(encoded.Value)
+	}
+	return value, encoded.Found && err == nil, m.describe("get", err)
 }
 
-// Put sets the value of a key. It also succeeds while the earlier value is unavailable, and the two are then concurrent.
-// Errors: [ErrFull], [ErrTooLarge], [ErrUnavailable], [ErrClosed], and those of the codec and the context. See also [ErrUncertain].
+// Put sets the value of a key. If the earlier value is unavailable because its members have just been lost, Put succeeds, and the two
+// are then concurrent. Errors: [ErrFull], [ErrTooLarge], [ErrUnavailable], [ErrClosed], and those of the codec and the context. See
+// also [ErrUncertain].
 func (m *Map[V]) Put(ctx context.Context, key string, value V) error {
-	uncertain, err := m.write(ctx, request{op: opPut, key: key}, value)
-	return m.describe("put", uncertain, err)
+	expiry, err := m.expiry()
+	var encoded []byte
+	if err == nil {
+		encoded, err = m.values.encode(value)
+	}
+	if err == nil {
+		err = m.calls.Put(ctx, key, encoded, expiry)
+	}
+	return m.describe("put", err)
 }
 
 // Delete removes a key, if it exists. Errors: [ErrUnavailable], [ErrTooLarge], [ErrClosed], and that of the context. See also
 // [ErrUncertain].
 func (m *Map[V]) Delete(ctx context.Context, key string) error {
-	_, uncertain, err := m.host.call(ctx, request{op: opDelete, key: key})
-	return m.describe("delete", uncertain, err)
+	return m.describe("delete", m.calls.Delete(ctx, key))
 }
 
-// Update replaces the value of a key with the result of f, and returns the new value. If another write comes between the read and
-// the write, f runs again with the newer value, so it should have no side effects. It runs in the caller's goroutine.
+// Update replaces the value of a key with the result of f, and returns the new value. f runs in the caller's goroutine. Its first run may get
+// an outdated value from this member's own copy. If so, or if another write comes between, that run has no effect and f runs again. It should
+// therefore have no side effects.
+//
+// Concurrent updates of a key take turns, and share their round trips. During a turn, other writes of the key wait, but for a second at
+// most. For a key that is very busy, [Map.Op] is quicker.
+//
 // If the key's owner is suspected during the call, both it and its successor may apply f to different values. Merge then finds the effect in both of its values, so
 // prefer a Merge for which that is harmless, such as a maximum or a union. A maximum does not suit a counter, because it
 // drops the increments of one side of a partition.
 //
-// If f fails, Update writes nothing, and its error wraps that of f. The other errors are those of [Map.Get] and [Map.Put].
+// If f fails, Update writes nothing, and its error wraps that of f. The other errors are those of [Map.Get] and [Map.Put]. The first message of
+// an update is usually its write, so the error wraps [ErrUncertain] if the owner is silent.
 func (m *Map[V]) Update(ctx context.Context, key string, f func(value V, found bool) (V, error)) (V, error) {
-	var none V
-	everUncertain := false
-	for conflicts := 0; ; conflicts++ {
-		began := time.Now()
-		value, version, err := m.read(ctx, key, m.whole)
-		if err == nil {
-			value, err = f(value, version != "")
-		}
-		if err != nil {
-			return none, m.describe("update", everUncertain, err)
-		}
-		uncertain, err := m.write(ctx, request{op: opSwap, key: key, version: version}, value)
-		everUncertain = everUncertain || uncertain
-		if err == nil {
-			return value, nil
-		}
-		if !errors.Is(err, errConflict) {
-			return none, m.describe("update", everUncertain, err)
-		}
-		// Rivals pause for a few attempts' time, so that they do not collide again. The next read notices the end of ctx.
-		sleep(ctx, rand.N(1+min(time.Since(began)*time.Duration(min(conflicts, 8)), pauseMax)))
+	var value V
+	expiry, err := m.expiry()
+	if err == nil {
+		err = m.calls.Update(ctx, key, func(old message.Entry) (edit message.Edit, err error) {
+			var unknown codec.Unknown
+			if value = *new(V); old.Found {
+				value, unknown, err = m.values.decodeAll(old.Value)
+			}
+			if err == nil {
+				value, err = f(value, old.Found)
+			}
+			if err == nil {
+				edit = message.Edit{Action: message.Set, Expiry: expiry}
+				edit.Value, err = m.values.encode(value, unknown)
+			}
+			return edit, err
+		})
 	}
+	if err != nil {
+		return *new(V), m.describe("update", err)
+	}
+	return value, nil
 }
 
-// WaitSettled waits until this member has its keys, and they have their copies. Use it for a readiness probe, so that a
-// rolling restart waits for each member. Once it has succeeded, it returns nil at once until the map closes, because the crash of one
-// member must not make the others unready. Errors: [ErrClosed], and that of the context.
-func (m *Map[V]) WaitSettled(ctx context.Context) error { return m.host.waitSettled(ctx) }
+// WaitSettled waits until the node is ready, and this member has all keys that the reachable members can give it, with their copies. It
+// waits for no member that is not running, so some keys may still be unavailable. Use it for a readiness probe, so that a rolling restart waits
+// for each member. Once it has succeeded, it returns nil at once until the map closes, because the crash of one member must not make the
+// others unready. Errors: [ErrClosed], and that of the context.
+func (m *Map[V]) WaitSettled(ctx context.Context) error {
+	return m.describe("wait until settled", m.part.WaitSettled(ctx))
+}
 
 // Close hands this member's keys over to the others, and closes the map. The node's Leave and Shutdown do that for a map that is still open. Calls keep working during
-// the hand-over. If ctx has already ended, as that of a signal has, Close allows the hand-over 20 s.
+// the hand-over, which goes on for as long as ctx allows. If ctx has already ended, as that of a signal has, Close allows it 20 s.
 //
-// The map is closed whatever the result. The error wraps [ErrLastCopy] if keys were left when ctx ended or the node stopped, or if no member
-// remains to take them. Further calls of Close wait for the first, and return its result.
-func (m *Map[V]) Close(ctx context.Context) error { return m.host.close(ctx) }
+// A member with a disk keeps its copies there, so that it fetches only the differences when it returns. It hands over just what leaves two running
+// copies of each key, in two zones where possible, and as far as the others have room. [Remove] deletes the files.
+//
+// The map is closed whatever the result. The error wraps [ErrLastCopy] if keys are left without a running copy, unless they are on the disk
+// and no other member goes on. Further calls of Close wait for the first, and return its result.
+func (m *Map[V]) Close(ctx context.Context) error { return m.part.Close(ctx) }
 
 // Keys returns the keys that this member owns, in no particular order. In a settled map, each key is listed by exactly one member.
-// While keys move, a key may be listed by two members or by none. The loop may call the map.
-func (m *Map[V]) Keys() iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for _, s := range m.host.shards {
-			for _, key := range m.host.ownedKeys(s) {
-				if !yield(key) {
-					return
-				}
-			}
-		}
-	}
-}
+// While keys move, a key may be listed by two members or by none. The loop may call the map. [Map.All] lists the keys of all members.
+func (m *Map[V]) Keys() iter.Seq[string] { return m.part.Keys }
 
 // Locate returns the members that should have a key now, with the owner first. It sends no request. The result
 // is empty while this member knows no owner.
-func (m *Map[V]) Locate(key string) []member.NodeID { return m.host.locate(key) }
-
-// Stats returns the present numbers of this member. They are also part of the node's Stats, and so of its metrics.
-func (m *Map[V]) Stats() hearsay.ShardStats { return m.host.stats() }
-
-// read returns the value of a key and its version, which is empty if the key is missing.
-func (m *Map[V]) read(ctx context.Context, key string, codec typed.Codec[V]) (value V, version string, err error) {
-	r, _, err := m.host.call(ctx, request{op: opGet, key: key})
-	if err != nil || r.version == "" {
-		return value, "", err
+func (m *Map[V]) Locate(key string) (ids []member.NodeID) {
+	v := m.calls.Roster.View()
+	for _, home := range v.Homes[place.ShardOf(key, len(v.Homes))] {
+		ids = append(ids, v.Cards[home.Run].ID)
 	}
-	decoded, err := codec.Decode([]byte(r.value))
-	if err != nil {
-		return value, "", fmt.Errorf("%w: %w", typed.ErrDecode, err)
-	}
-	return decoded, r.version, nil
+	return ids
 }
 
-func (m *Map[V]) write(ctx context.Context, q request, value V) (uncertain bool, err error) {
-	encoded, err := m.codec.Encode(value)
-	if err != nil {
-		return false, fmt.Errorf("encode: %w", err)
-	}
-	q.value = string(encoded)
-	_, uncertain, err = m.host.call(ctx, q)
-	return uncertain, err
-}
-
-// mergeEncoded merges concurrent values, which are ordered by time.
-func (m *Map[V]) mergeEncoded(versions []version) (string, error) {
-	var merged V
-	for i, v := range versions {
-		value, err := m.whole.Decode([]byte(v.value))
-		if err != nil {
-			return "", err
-		}
-		if i > 0 {
-			value = m.merge(merged, value)
-		}
-		merged = value
-	}
-	encoded, err := m.codec.Encode(merged)
-	return string(encoded), err
-}
-
-// describe adds the call to an error. It leaves out the key, which may be a secret such as a session ID.
-func (m *Map[V]) describe(call string, uncertain bool, err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case uncertain:
-		return fmt.Errorf("map %q: %s: %w; %w", m.host.name, call, err, ErrUncertain)
-	}
-	return fmt.Errorf("map %q: %s: %w", m.host.name, call, err)
-}
+// Stats returns the present numbers of this member. Those of an open map are also part of the node's Stats, and so of its metrics.
+func (m *Map[V]) Stats() hearsay.ShardStats { return m.part.Stats() }

@@ -2,22 +2,31 @@ package shard
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"time"
 	"unicode/utf8"
 
+	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
+	"github.com/hearsay-gossip/hearsay/shard/internal/call"
+	"github.com/hearsay-gossip/hearsay/shard/internal/host"
+	"github.com/hearsay-gossip/hearsay/shard/internal/link"
+	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 	"github.com/hearsay-gossip/hearsay/typed"
 )
 
 const (
-	// KeyMax is the length of the longest key, in bytes.
-	KeyMax = 1024
-	// ValueMax is the size of the largest encoded value, in bytes. A larger value would delay the writes behind it.
-	ValueMax = 256 << 10
+	// KeyMax is the length of the longest key, which is 1 KiB.
+	KeyMax = message.KeyMax
+	// ValueMax is the size of the largest encoded value or argument of an operation, which is 256 KiB. A larger value would delay
+	// the writes behind it.
+	ValueMax = message.ValueMax
+	// ResultMax is the size of the largest encoded result of an operation, which is 64 KiB. Members keep a result for retries.
+	ResultMax = link.ResultMax
 
 	nameMax       = 100 // leaves room for the rest of a topic
-	copiesMax     = 16  // the limit of package ring
 	copiesDefault = 3
 	bytesDefault  = 1 << 30
 
@@ -27,79 +36,119 @@ const (
 )
 
 var (
-	// ErrOptions is wrapped by the error of [Open] for a wrong name or option.
+	// ErrOptions is wrapped by the error for a wrong name or option.
 	ErrOptions = errors.New("shard options")
-	// ErrUncertain is wrapped by the error of a write that may have taken effect, or may still do so.
-	ErrUncertain = errors.New("the write may have taken effect")
+	// ErrUncertain is wrapped by the error of a write that may have taken effect, or may still do so. If too few disks work,
+	// the error also wraps [hearsay.ErrDiskDegraded].
+	ErrUncertain = call.ErrUncertain
 	// ErrUnavailable means that no reachable member has a complete copy of the key, or that no owner has answered for a minute.
-	ErrUnavailable = errors.New("key is unavailable")
-	// ErrFull means that a member that would store the value has reached its [Options.MaxBytes].
-	ErrFull = errors.New("a member is full")
-	// ErrTooLarge means that a key exceeds [KeyMax], or a value exceeds [ValueMax].
-	ErrTooLarge = errors.New("key or value is too large")
+	// Other keys may work, so a program should fail only the request that needs this one.
+	ErrUnavailable = call.ErrUnavailable
+	// ErrFull means that a member that would store the value has reached its [Options.MaxBytes]. The error names that member.
+	ErrFull = call.ErrFull
+	// ErrTooLarge means that a key exceeds [KeyMax], a value exceeds [ValueMax], or a result exceeds [ResultMax].
+	ErrTooLarge = call.ErrTooLarge
 	// ErrClosed means that the map or its node is closed.
-	ErrClosed = errors.New("map is closed")
-	// ErrLastCopy means that [Map.Close] has discarded keys of which it may have had the last copy.
-	ErrLastCopy = errors.New("discarded keys that no other member has taken over")
+	ErrClosed = call.ErrClosed
+	// ErrLastCopy means that [Map.Close] has left keys without a running copy. Without a disk, they are lost. With one, they are
+	// unavailable to the members that go on, so do not delete the disk.
+	ErrLastCopy = host.ErrLastCopy
 )
 
 // Options configure a member's part of a map. The zero value of a field means its default. Members may have different options, as
 // they do during a rollout. For each key, those of its owner apply.
 type Options[V any] struct {
-	// Merge combines two values that were written concurrently, by two owners of a key. It is required; a cache can use [Later].
+	// Merge combines two values that were written concurrently, by two owners of a key. [Open] requires it, except for a cache.
 	// The owners' clocks decide which value is the earlier one. Merge runs at the key's owner for each read, until the key is
 	// written again. It may be called concurrently.
 	Merge func(earlier, later V) V
-	// Copies is how many members keep each key, in different zones where possible: 2 to 16, default 3.
+	// Copies is how many members keep each key: 2 to 16, or 1 for a cache; default 3. They are in different zones, as far as
+	// that gives no member more than twice the mean share.
 	Copies int
-	// TTL is how long a key lives after its last write. By default, keys do not expire.
+	// TTL is how long a key lives after its last write, unless that has [Terms]. By default, keys do not expire.
 	TTL time.Duration
-	// Codec encodes values. By default, a string or a []byte is stored as it is, and any other type as JSON. Every member must be
-	// able to decode what the others encode. With JSON, [Map.Update] and Merge fail with [typed.ErrDecode] for a value that has a field
-	// which V lacks, because they would erase it; only a type's own UnmarshalJSON can hide such a field. Tag a new field with
-	// omitzero, and set it only when all members know it. Before you remove the field or roll back, clear it in all values.
+	// Codec encodes values. Every member must be able to decode what the others encode. By default, a string or a []byte is stored
+	// as it is, and any other type as JSON, with the checks that package typed describes.
+	//
+	// With JSON, releases of a program can add and remove fields. [Map.Update], operations and Merge keep the fields that V lacks. If
+	// they remove an entry of a map or an element of a list, or set a pointer to nil, its unknown fields go with it. They fail with
+	// [typed.ErrDecode] if it is unclear what has become of an element that has such a field. To avoid that, give the elements a unique
+	// field named ID or Key.
 	Codec typed.Codec[V]
 	// MaxBytes limits the memory for this member's copies; the default is 1 GiB. At the limit, writes that would add to them
-	// fail with [ErrFull]. A member exceeds its limit rather than refuse keys that are handed over, so leave room for the
-	// share of a member that fails.
+	// fail with [ErrFull]. A member exceeds its limit rather than refuse the keys of one that has failed or leaves for good,
+	// so leave room for that share. Its files take up to three times the memory that is in use.
 	MaxBytes int64
+	// InMemory keeps the map off the disk, even if the node has a data directory. The map is then lost when all members stop. Set it if
+	// the directory does not outlive its process, since the others would wait for it. Files from earlier runs are set aside.
+	InMemory bool
+	// Cache says that the data can be made again. It implies InMemory. While all members say so, a full map evicts the keys that were used
+	// least, and the keys of a lost member are missing. If both sides of a partition have written to a shard, all its keys are dropped,
+	// so that no invalidation is lost. [Map.Close] never returns [ErrLastCopy], and a start does not wait for other members.
+	Cache bool
+	// Load fetches a key that a cache lacks, and reports whether the source has it. [Map.Get] runs it at the key's owner, once for all
+	// concurrent callers in the cluster. Its context ends after a minute, and not with that of a caller. The result is not stored if it is
+	// an error, or if the key has been written or deleted since Load began. Of an error, callers get only the text.
+	Load func(ctx context.Context, key string) (V, bool, error)
 
-	shards int // tests use few
+	// Tests use few shards, and disks that fail.
+	shards int
+	fs     snapshot.AppendFS
 }
 
-// Later is an [Options.Merge] that keeps the later value, and so drops an acknowledged write. It suits caches.
+// Later is an [Options.Merge] that keeps the later value, and so drops an acknowledged write.
 func Later[V any](_, later V) V { return later }
 
-func (o Options[V]) validate(name string) error {
-	var errs []error
+func validateName(name string) error {
 	if name == "" || len(name) > nameMax || !utf8.ValidString(name) {
-		errs = append(errs, fmt.Errorf("%w: name %q, want 1 to %d bytes of UTF-8", ErrOptions, name, nameMax))
+		return fmt.Errorf("%w: name %q, want 1 to %d bytes of UTF-8", ErrOptions, name, nameMax)
 	}
-	if o.Merge == nil {
-		errs = append(errs, fmt.Errorf("%w: Merge is required; shard.Later keeps the later value", ErrOptions))
+	return nil
+}
+
+func (o Options[V]) validate(name string, holds bool) error {
+	errs := []error{validateName(name)}
+	refuse := func(format string, args ...any) {
+		errs = append(errs, fmt.Errorf("%w: %s", ErrOptions, fmt.Sprintf(format, args...)))
 	}
-	if o.Copies != 0 && (o.Copies < 2 || o.Copies > copiesMax) {
-		errs = append(errs, fmt.Errorf("%w: %d copies, want 2 to %d", ErrOptions, o.Copies, copiesMax))
+	if holds && o.Merge == nil && !o.Cache {
+		refuse("Merge is required; shard.Later keeps the later value")
+	}
+	if o.Copies < 0 || o.Copies > place.CopiesMax || (o.Copies == 1 && !o.Cache) {
+		refuse("%d copies, want 2 to %d, or 1 for a cache", o.Copies, place.CopiesMax)
 	}
 	if o.TTL < 0 {
-		errs = append(errs, fmt.Errorf("%w: TTL %v is negative", ErrOptions, o.TTL))
+		refuse("TTL %v is negative", o.TTL)
 	}
 	if o.MaxBytes < 0 {
-		errs = append(errs, fmt.Errorf("%w: MaxBytes %d is negative", ErrOptions, o.MaxBytes))
+		refuse("MaxBytes %d is negative", o.MaxBytes)
+	}
+	if holds && o.Load != nil && !o.Cache {
+		refuse("Load needs Cache")
 	}
 	return errors.Join(errs...)
 }
 
-// settings are the options that do not depend on the type of the values.
-type settings struct {
-	copies, shards int
-	ttl            time.Duration
-	bytesMax       int64
-}
-
-func (o Options[V]) settings() settings {
-	return settings{
-		copies: cmp.Or(o.Copies, copiesDefault), shards: cmp.Or(o.shards, shardsDefault),
-		ttl: o.TTL, bytesMax: cmp.Or(o.MaxBytes, bytesDefault),
+func (o Options[V]) config(name string, values coder[V]) host.Config {
+	cfg := host.Config{
+		Name: name, Shards: cmp.Or(o.shards, shardsDefault), Copies: cmp.Or(o.Copies, copiesDefault), TTL: o.TTL,
+		MaxBytes: cmp.Or(o.MaxBytes, bytesDefault), InMemory: o.InMemory, Cache: o.Cache, FS: o.fs,
 	}
+	if cfg.FS == nil {
+		cfg.FS, _ = snapshot.OS().(snapshot.AppendFS) // it is one
+	}
+	if o.Merge != nil {
+		cfg.Merge = values.merging(o.Merge)
+	}
+	if o.Load != nil {
+		cfg.Load = func(ctx context.Context, key string) ([]byte, bool, error) {
+			value, found, err := o.Load(ctx, key)
+			if err != nil || !found {
+				return nil, false, err
+			}
+			encoded, err := values.encode(value)
+			return encoded, true, err
+		}
+	}
+	return cfg
 }

@@ -88,7 +88,7 @@ func TestMemberThatRestartsOnTheSmallerSideDeniesNoKey(t *testing.T) {
 			withSplitFleet(t, hearsaytest.Options{Disks: disks}, func(f *fleet) {
 				for i := range 2 {
 					f.Crash(i)
-					f.Start(i)
+					f.start(i)
 					time.Sleep(3 * time.Minute)
 					_ = f.readSplit(i)
 				}
@@ -167,7 +167,10 @@ func TestNodeThatRestartsAloneWaitsForItsFormerPeers(t *testing.T) {
 				time.Sleep(time.Minute)
 				f.Crash(0)
 				f.Partition([]int{0})
-				f.Start(0)
+				f.start(0)
+				if err := f.at(0).WaitSettled(t.Context()); err != nil {
+					t.Fatal(err)
+				}
 				_, _, err := f.at(0).Get(t.Context(), "k")
 				wantError(t, err, shard.ErrUnavailable, false)
 				if !strings.Contains(err.Error(), "Node.Retire") {
@@ -175,13 +178,15 @@ func TestNodeThatRestartsAloneWaitsForItsFormerPeers(t *testing.T) {
 				}
 				if end == "heal" {
 					f.Heal()
+					f.settle()
 					f.expect(0, "k", "v")
 					return
 				}
 				if err := errors.Join(f.Node(0).Retire(t.Context(), "n1"), f.Node(0).Retire(t.Context(), "n2")); err != nil {
 					t.Fatal(err)
 				}
-				f.expect(0, "k", "")
+				f.expect(0, "k", "v")
+				f.wantLoss() // the others may have had later writes
 			})
 		})
 	}

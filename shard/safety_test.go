@@ -12,7 +12,6 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/shard"
-	"github.com/hearsay-gossip/hearsay/typed"
 )
 
 func TestShutdownHandsOverAMapThatIsStillOpen(t *testing.T) {
@@ -107,7 +106,7 @@ func TestWriteThatReachesTwoOwnersCountsOnce(t *testing.T) {
 				f.SetLatency(10 * time.Millisecond)
 				var writer sync.WaitGroup
 				writer.Go(func() { f.put(caller, "k", "v") })
-				time.Sleep(5 * time.Millisecond) // the request is on its way, and still arrives
+				time.Sleep(15 * time.Millisecond) // the request has arrived, and the answer is on its way
 				f.Partition([]int{owner})
 				writer.Wait()
 				if f.at(owner).Stats().Keys != 1 {
@@ -141,10 +140,13 @@ func TestOlderProgramDoesNotEraseANewerField(t *testing.T) {
 		}
 		count := func(v older, _ bool) (older, error) { return older{v.Hits + 1}, nil }
 
-		_, err := before.Update(ctx, "paid", count)
-		wantError(t, err, typed.ErrDecode, false)
-		if got, _, err := before.Get(ctx, "paid"); got.Hits != 1 || err != nil {
-			t.Errorf("Get = %v, %v; want the known field", got, err)
+		_, errUpdate := before.Update(ctx, "paid", count)
+		_, errOp := before.Op("count", func(e *shard.Edit[older], _ struct{}) (bool, error) {
+			e.Set(older{e.Value.Hits + 1})
+			return true, nil
+		}).Call(ctx, "paid", struct{}{})
+		if got, _, err := after.Get(ctx, "paid"); got != (newer{3, "paid"}) || errors.Join(errUpdate, errOp, err) != nil {
+			t.Errorf("Get = %v, %v; want both updates and the new field", got, errors.Join(errUpdate, errOp, err))
 		}
 		if got, err := before.Update(ctx, "free", count); got.Hits != 2 || err != nil {
 			t.Errorf("Update of a value without the new field = %v, %v", got, err)
@@ -156,13 +158,14 @@ func TestOlderProgramDoesNotEraseANewerField(t *testing.T) {
 		}
 		c.Partition([]int{0})
 		time.Sleep(time.Minute)
-		if err := errors.Join(before.Put(ctx, key, older{1}), after.Put(ctx, key, newer{2, "paid"})); err != nil {
+		if err := errors.Join(after.Put(ctx, key, newer{1, "paid"}), before.Put(ctx, key, older{2})); err != nil {
 			t.Fatal(err)
 		}
 		c.Heal()
 		time.Sleep(time.Minute)
-		_, _, err = after.Get(ctx, key) // the older program would merge the two values
-		wantError(t, err, typed.ErrDecode, false)
+		if got, _, err := after.Get(ctx, key); got != (newer{2, "paid"}) || err != nil { // the older program merges the two values
+			t.Errorf("Get = %v, %v; want the later value with the new field", got, err)
+		}
 	})
 }
 

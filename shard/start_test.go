@@ -84,7 +84,9 @@ func TestSeedThatRestartsWithAnotherNodeDoesNotTakeTheMapForNew(t *testing.T) {
 
 func TestBootstrapEndsTheWaitForFormerPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFleet(t, hearsaytest.Options{Nodes: 2, Disks: true, Config: firstIsSeed}, fewShards)
+		f := newFleet(t, hearsaytest.Options{Nodes: 2, Disks: true, Config: firstIsSeed}, func(int) shard.Options[string] {
+			return shard.WithShards(shard.Options[string]{Merge: union, InMemory: true}, 8)
+		})
 		f.settle()
 		time.Sleep(time.Minute)
 		f.Partition([]int{0})
@@ -92,9 +94,11 @@ func TestBootstrapEndsTheWaitForFormerPeers(t *testing.T) {
 		f.Start(0)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()
-		if err := f.at(0).WaitSettled(ctx); err == nil || !strings.Contains(err.Error(), "Node.Bootstrap") {
-			t.Fatalf("WaitSettled = %v; want an error that names the way out", err)
+		if err := f.at(0).WaitSettled(ctx); err != nil {
+			t.Fatalf("WaitSettled waits for a member that is not running: %v", err)
 		}
+		_, _, err := f.at(0).Get(ctx, "k")
+		wantError(t, err, shard.ErrUnavailable, false)
 		if err := f.Node(0).Bootstrap(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -3,6 +3,7 @@ package shard_test
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot/snapshottest"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -30,7 +32,8 @@ var (
 )
 
 // TestStories takes maps through random faults while clients call them, and checks the guarantees from outside. Stories with an odd
-// seed stay within the conditions of linearizability, and the others add partitions and heavy loss. The seed fixes the faults, but
+// seed stay within the conditions of linearizability, and the others add partitions and heavy loss. Half of each have disks, which
+// fail and lose power; see [story.diskFault]. The seed fixes the faults, but
 // not the scheduling of goroutines, so repeat a failing story with -count.
 //
 //	go test ./shard -run Stories -stories 2000 -first-seed 1000
@@ -63,7 +66,16 @@ type story struct {
 	history
 	random  *rand.Rand
 	wild    bool
+	durable bool
 	latency time.Duration
+	padding int  // of the values that are written once
+	limited bool // some members have little memory
+
+	outages  atomic.Int64 // counts the beginnings and ends of stops of all members
+	wasCut   bool         // all members have lost power, so writes that had failed may have returned late
+	oldDisks map[int]*snapshottest.Disk
+	watched  sync.Map    // the last entry of watchedKey at each node
+	wentBack atomic.Bool // a watch has lost a word
 
 	stopping  sync.WaitGroup
 	bursts    [clients]chan struct{} // each makes a client call without pauses for a while
@@ -86,10 +98,16 @@ func newStory(t *testing.T, seed uint64) *story {
 	random := rand.New(rand.NewPCG(seed, 0))
 	s := &story{random: random, wild: seed%2 == 0, latency: time.Duration(1+random.IntN(5)) * time.Millisecond}
 	zones, keepsID, copies, mixed := 1+random.IntN(3), random.IntN(2) == 0, 2+random.IntN(2), random.IntN(3) == 0
+	s.durable, s.padding = seed%4 >= 2, []int{0, 0, 2000, 60_000}[random.IntN(4)]
+	s.limited = !s.durable && s.padding > 0 && random.IntN(2) == 0
+	isUneven := random.IntN(3) == 0
 	s.fleet = newFleet(t, hearsaytest.Options{
-		Nodes: 3 + random.IntN(3), Seed: seed, Latency: s.latency,
+		Nodes: 3 + random.IntN(3), Seed: seed, Latency: s.latency, Disks: s.durable,
 		Config: func(i int, cfg *hearsay.Config) {
 			cfg.Zone = fmt.Sprint("z", i%zones)
+			if isUneven && i > 0 {
+				cfg.Zone = "z1"
+			}
 			cfg.Logger = s.watchLosses(t, i)
 			if keepsID {
 				cfg.Identity = seal.IdentityFromSeed(sha256.Sum256(fmt.Append(nil, seed, "/", i)))
@@ -101,8 +119,14 @@ func newStory(t *testing.T, seed uint64) *story {
 		if mixed {
 			opts.Copies = 2 + i%3
 		}
+		if s.limited && i%2 == 0 {
+			opts.MaxBytes = int64(10_000 + 8*s.padding)
+		}
 		return shard.WithShards(opts, 6)
 	})
+	if random.IntN(3) == 0 {
+		s.SetZoneLatency(20*time.Millisecond, "z0", "z1")
+	}
 	return s
 }
 
@@ -140,6 +164,7 @@ func (s *story) play() {
 		s.do(s.pick(), call{kind: put, key: fmt.Sprint("idle", k), word: "idle"})
 	}
 	s.settle()
+	s.keepOldDisks()
 	ctx, stop := context.WithCancel(context.Background())
 	var calling sync.WaitGroup
 	defer calling.Wait()
@@ -153,12 +178,18 @@ func (s *story) play() {
 		s.fault()
 	}
 	s.calm()
+	for i := range s.Len() { // the members that return must bring nothing back
+		if s.durable && !slices.Contains(s.Running(), i) {
+			s.start(i)
+		}
+	}
 	stop()
 	calling.Wait()
 	time.Sleep(10 * time.Second) // a write returns before its last copy is made, and the node repeats lost packets after seconds
 	s.settle()
 	s.readAll()
 	s.checkCopies()
+	s.checkWatches()
 	s.lostShards, s.mergedReads = s.lost(), s.merges()
 }
 
@@ -188,6 +219,7 @@ func (s *story) calm() {
 	s.Heal()
 	s.smallerSide.Store(nil)
 	s.SetLoss(0)
+	s.mendDisks()
 	s.stopping.Wait()
 	for len(s.Running()) < 3 {
 		s.Add()
@@ -196,9 +228,13 @@ func (s *story) calm() {
 }
 
 func (s *story) fault() {
+	if s.durable && s.random.IntN(2) == 0 {
+		s.diskFault()
+		return
+	}
 	kinds := 7
 	if s.wild {
-		kinds = 14
+		kinds = 15
 	}
 	switch kind := s.random.IntN(kinds); kind {
 	case 0, 1:
@@ -225,7 +261,7 @@ func (s *story) fault() {
 			s.stopping.Wait()
 			s.burst()
 			s.t.Logf("start n%d", i)
-			s.Start(i)
+			s.start(i)
 		}
 	case 4:
 		s.burst()
@@ -266,6 +302,13 @@ func (s *story) fault() {
 		time.Sleep(beyondHold)
 		s.burst()
 		s.calm()
+	case 10:
+		running := s.shuffled()
+		s.t.Logf("cut from n%d to n%d", running[0], running[1])
+		s.burst()
+		s.CutOneWay(running[0], running[1])
+		time.Sleep(time.Duration(s.random.IntN(12_000)) * time.Millisecond)
+		s.calm()
 	default:
 		s.stopping.Wait()
 		running := s.shuffled()
@@ -293,15 +336,14 @@ func (s *story) stop(i int) {
 func (s *story) crash(i int) {
 	how := s.random.IntN(3)
 	s.t.Logf("crash n%d, %s", i, []string{"refusing", "silent", "and start"}[how])
-	s.ended.Store(lifeOf(s.Node(i).Self()), true)
-	s.crashed.Store(lifeOf(s.Node(i).Self()), true)
+	s.markCrashed(i)
 	if how == 1 {
 		s.Partition([]int{i})
 	}
-	s.Crash(i)
+	s.cutPower(i)
 	if how == 2 {
 		s.pause(20)
-		s.Start(i)
+		s.start(i)
 	}
 }
 
@@ -319,7 +361,7 @@ func (s *story) runClient(ctx context.Context, c int, random *rand.Rand) {
 		next := call{kind: kind(random.IntN(4)), key: fmt.Sprint("mixed", random.IntN(2)), word: fmt.Sprintf("%d.%d", c, n)}
 		switch random.IntN(10) {
 		case 0, 1, 2, 3:
-			next.kind, next.key = update, fmt.Sprint("set", random.IntN(3))
+			next.kind, next.key = []kind{update, update, operate, get}[random.IntN(4)], fmt.Sprint("set", random.IntN(3))
 		case 4:
 			next.kind, next.key = put, "once"+next.word
 		case 5:
@@ -328,38 +370,110 @@ func (s *story) runClient(ctx context.Context, c int, random *rand.Rand) {
 				next.kind = remove
 			}
 		}
-		if running := s.Running(); len(running) > 0 {
+		running := s.Running()
+		switch {
+		case len(running) == 0:
+		case random.IntN(60) == 0:
+			s.listIdle(running[random.IntN(len(running))])
+		default:
 			s.do(running[random.IntN(len(running))], next)
 		}
 	}
 }
 
+func (s *story) limit() (context.Context, context.CancelFunc) {
+	if s.wild {
+		return context.WithTimeout(context.Background(), 4*time.Second)
+	}
+	return context.WithTimeout(context.Background(), 50*time.Second)
+}
+
 // do makes a call at a node, and records it.
 func (s *story) do(i int, c call) {
-	node, m := s.Node(i), s.at(i)
+	node, m, adder, outages := s.Node(i), s.at(i), s.adder(i), s.outages.Load()
 	if m == nil {
 		return
 	}
-	limit := 50 * time.Second
-	if s.wild {
-		limit = 4 * time.Second
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	s.beginWatch(i, m)
+	ctx, cancel := s.limit()
 	defer cancel()
 	s.record(c, func() (r result) {
 		switch c.kind {
 		case get:
 			r.value, _, r.err = m.Get(ctx, c.key)
 		case put:
-			r.err = m.Put(ctx, c.key, c.word)
+			padding := ""
+			if strings.HasPrefix(c.key, "once") {
+				padding = strings.Repeat(" ", s.padding)
+			}
+			r.err = m.Put(ctx, c.key, c.word+padding)
 		case update:
 			r.value, r.err = m.Update(ctx, c.key, adding(c.word))
+		case operate:
+			r.value, r.err = adder.Call(ctx, c.key, c.word)
 		case remove:
 			r.err = m.Delete(ctx, c.key)
 		}
-		_, r.callerEnded = s.ended.Load(lifeOf(node.Self()))
+		_, hasEnded := s.ended.Load(lifeOf(node.Self()))
+		metOutage := outages%2 == 1 || outages != s.outages.Load()
+		r.isExcused = hasEnded || metOutage || (s.limited && errors.Is(r.err, shard.ErrFull))
 		return r
 	})
+}
+
+// listIdle lists the idle keys, and records a read of each.
+func (s *story) listIdle(i int) {
+	m := s.at(i)
+	if m == nil {
+		return
+	}
+	ctx, cancel := s.limit()
+	defer cancel()
+	began, listed := s.clock.Add(1), map[string]string{}
+	for e, err := range m.All(ctx, "idle") {
+		if err != nil {
+			return
+		}
+		if _, twice := listed[e.Key]; twice {
+			s.t.Errorf("All yields %s twice", e.Key)
+		}
+		listed[e.Key] = e.Value
+	}
+	for k := range idleKeys {
+		key := fmt.Sprint("idle", k)
+		s.add(event{call: call{kind: get, key: key}, result: result{value: listed[key]}, began: began})
+	}
+}
+
+const watchedKey = "set0"
+
+// beginWatch makes a run of a member watch a key until it ends, unless it does so already.
+func (s *story) beginWatch(i int, m *shard.Map[string]) {
+	if _, isWatching := s.watched.LoadOrStore(m, ""); isWatching {
+		return
+	}
+	go func() {
+		last := ""
+		for e, err := range m.Watch(context.Background(), watchedKey) {
+			if err != nil {
+				continue
+			}
+			if !strings.HasPrefix(e.Value, last) {
+				s.t.Logf("the watch at n%d goes from %q to %q", i, last, e.Value)
+				s.wentBack.Store(true)
+			}
+			last = e.Value
+			s.watched.Store(m, last)
+		}
+	}()
+}
+
+func (s *story) checkWatches() {
+	for _, i := range s.Running() {
+		if last, isWatching := s.watched.Load(s.at(i)); isWatching && last != s.final[watchedKey] {
+			s.t.Errorf("the watch at n%d has ended with %q, want %q", i, last, s.final[watchedKey])
+		}
+	}
 }
 
 // readAll reads every key that was used, at the end of the story.
@@ -367,6 +481,7 @@ func (s *story) readAll() {
 	s.final = map[string]string{}
 	for _, key := range s.keys() {
 		value, _, err := s.at(s.pick()).Get(context.Background(), key)
+		value = strings.TrimRight(value, " ")
 		if err != nil {
 			s.t.Errorf("%s in a settled map: %v", key, err)
 		}
@@ -406,14 +521,21 @@ func (s *story) check(t *testing.T) (linearizable bool) {
 	if s == nil || s.final == nil {
 		return false
 	}
-	linearizable = !s.wild && !s.suspected.Load()
-	if linearizable {
-		s.checkLinearizable(t)
-		if len(s.closeErrs) > 0 || s.lostShards > 0 || s.mergedReads > 0 {
-			t.Errorf("%d shards lost and %d reads merged, and Close returned %v", s.lostShards, s.mergedReads, s.closeErrs)
+	isCalm := !s.wild && !s.suspected.Load()
+	if isCalm {
+		s.checkCurrent(t)
+		if len(s.closeErrs) > 0 || s.lostShards > 0 {
+			t.Errorf("%d shards lost, and Close returned %v", s.lostShards, s.closeErrs)
 		}
 	}
-	if len(s.closeErrs) == 0 { // otherwise the loss of writes was reported
+	linearizable = isCalm && !s.wasCut
+	if linearizable {
+		s.checkLinearizable(t)
+		if s.mergedReads > 0 || s.wentBack.Load() {
+			t.Errorf("%d reads have merged, and a watch has gone back: %t", s.mergedReads, s.wentBack.Load())
+		}
+	}
+	if len(s.closeErrs) == 0 || s.durable { // otherwise the loss of writes was reported
 		s.checkNothingDropped(t)
 	}
 	return linearizable

@@ -4,11 +4,16 @@ import (
 	"context"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/base/hinge"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/kv"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/request"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 )
 
-// AddShard tells a node of a map of package shard, which is open until ctx ends. [hearsay.Node.Stats] then includes its
-// numbers, and [hearsay.Node.Leave] closes it.
-func AddShard(ctx context.Context, n *hearsay.Node, stats func() hearsay.ShardStats, closeMap func(context.Context) error) {
-	hinge.Open(n).AddShard(ctx, n, stats, closeMap)
+// ShardFacts returns the part of the KV store that belongs to package shard.
+func ShardFacts(n *hearsay.Node) hearsay.Facts {
+	return Inside.With(n.Facts(""), kv.Options{Namespace: sharding.Namespace})
 }
+
+// WithoutDebt returns a context for a handler of requests that carry no data of the program, and whose callers do without an answer.
+// A node that leaves neither waits for its replies nor reports them as lost.
+func WithoutDebt(ctx context.Context) context.Context { return request.WithoutDebt(ctx) }

@@ -31,7 +31,8 @@ func onBothTrios(t *testing.T, disks bool, test func(*testing.T, trio)) {
 			c := hearsaytest.New(t, hearsaytest.Options{Nodes: 3, Disks: disks, Latency: 5 * time.Millisecond})
 			time.Sleep(10 * time.Second)
 			test(t, trio{
-				[3]AnyNode{c.Node(0), c.Node(1), c.Node(2)}, c.Node(0).Saved, time.Sleep,
+				[3]AnyNode{c.Node(0), c.Node(1), c.Node(2)},
+				c.Node(0).Saved, time.Sleep,
 				func(i int) { c.Partition([]int{i}, others(i)) }, c.Heal, func(d time.Duration, f func()) { time.AfterFunc(d, f) },
 			})
 		})
@@ -40,7 +41,8 @@ func onBothTrios(t *testing.T, disks bool, test func(*testing.T, trio)) {
 		lab := sim.New(t, sim.Options{Nodes: 3, KeepDisk: disks})
 		lab.Advance(10 * time.Second)
 		test(t, trio{
-			[3]AnyNode{lab.Node(0), lab.Node(1), lab.Node(2)}, lab.Node(0).Saved, lab.Advance,
+			[3]AnyNode{lab.Node(0), lab.Node(1), lab.Node(2)},
+			lab.Node(0).Saved, lab.Advance,
 			func(i int) { lab.Cut([]int{i}, others(i)) }, lab.Heal, lab.After,
 		})
 	})

@@ -1,0 +1,28 @@
+// Package sharding has what a node and the maps of package shard must agree on.
+package sharding
+
+import (
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// Namespace has the internal facts about maps.
+const Namespace = "shard"
+
+// Site is what a node offers a map.
+type Site struct {
+	DataDir string // empty if the node has none
+	Owner   snapshot.Identity
+	// Lineage changes if release 0.11 has run with the data directory, which has then not kept the files of maps up to date.
+	Lineage uint64
+
+	Started time.Time
+	// ForgetAfter is how long the node counts a dead member.
+	ForgetAfter time.Duration
+	// IsRetired reports whether an operator has retired a member, at any node, since that member began an epoch.
+	IsRetired func(id member.NodeID, epoch uint64) bool
+	// IsBootstrapped reports whether an operator has told the node to go on without the members that it lacks.
+	IsBootstrapped func() bool
+}

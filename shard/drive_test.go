@@ -1,0 +1,305 @@
+package shard_test
+
+import (
+	"errors"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
+	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot/snapshottest"
+)
+
+// syncTime is how long a sync takes, so that a power cut meets data that is not durable.
+const syncTime = 2 * time.Millisecond
+
+// disk has a node's files of its map. It can be full, hang, and lose power.
+type disk struct {
+	mu      sync.Mutex
+	files   *snapshottest.Disk
+	boots   int
+	hung    chan struct{} // closed when a hang ends; nil if there is none
+	written int
+}
+
+func (f *fleet) disk(i int) *disk {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.disks[i] == nil {
+		f.disks[i] = &disk{files: snapshottest.NewDisk(uint64(i))}
+	}
+	return f.disks[i]
+}
+
+// cutPower crashes nodes at the same moment. Their disks lose what was not synced.
+func (f *fleet) cutPower(nodes ...int) {
+	for _, i := range nodes {
+		f.disk(i).edit(func(d *disk) {
+			d.boots++
+			d.files.Reboot()
+		})
+		f.disk(i).mend()
+	}
+	together(nodes, f.Crash)
+}
+
+func (d *disk) edit(f func(*disk)) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	f(d)
+}
+
+func (d *disk) fill() { d.edit(func(d *disk) { d.files.SetFull(true) }) }
+
+func (d *disk) hang() {
+	d.edit(func(d *disk) {
+		if d.hung == nil {
+			d.hung = make(chan struct{})
+		}
+	})
+}
+
+// mend ends a hang, and makes room.
+func (d *disk) mend() {
+	d.edit(func(d *disk) {
+		d.files.SetFull(false)
+		if d.hung != nil {
+			close(d.hung)
+			d.hung = nil
+		}
+	})
+}
+
+// replace puts other files in place of those of a node that is down.
+func (d *disk) replace(files *snapshottest.Disk) { d.edit(func(d *disk) { d.files = files }) }
+
+// flip flips a bit in the files of a node that is down. It takes the middle of a text if the files have that, and otherwise any place.
+func (d *disk) flip(text string, random *rand.Rand) {
+	d.edit(func(d *disk) {
+		names := d.files.Names()
+		name, at := names[random.IntN(len(names))], -1
+		for _, other := range names {
+			if content, _ := d.files.Content(other); text != "" && strings.Contains(string(content), text) {
+				name, at = other, strings.Index(string(content), text)+len(text)/2
+			}
+		}
+		content, _ := d.files.Content(name)
+		if at < 0 {
+			at = random.IntN(len(content))
+		}
+		content[at] ^= 1
+		d.files.Replace(name, content)
+	})
+}
+
+func (d *disk) bytesWritten() (n int) {
+	d.edit(func(d *disk) { n = d.written })
+	return n
+}
+
+// mount returns the disk as one run sees it. After a power cut, all its calls fail.
+func (d *disk) mount() (m mount) {
+	d.edit(func(d *disk) { m = mount{d, d.boots} })
+	return m
+}
+
+type mount struct {
+	disk *disk
+	boot int
+}
+
+func (m mount) do(f func(*snapshottest.Disk) error) (err error) {
+	m.disk.edit(func(d *disk) {
+		if err = snapshottest.ErrCrashed; d.boots == m.boot {
+			err = f(d.files)
+		}
+	})
+	return err
+}
+
+func (m mount) MkdirAll(dir string) error {
+	return m.do(func(d *snapshottest.Disk) error { return d.MkdirAll(dir) })
+}
+
+func (m mount) Remove(name string) error {
+	return m.do(func(d *snapshottest.Disk) error { return d.Remove(name) })
+}
+
+func (m mount) SyncDir(dir string) error {
+	return m.do(func(d *snapshottest.Disk) error { return d.SyncDir(dir) })
+}
+
+func (m mount) Rename(from, to string) error {
+	return m.do(func(d *snapshottest.Disk) error { return d.Rename(from, to) })
+}
+
+// get is [mount.do] for a call with a result.
+func (m mount) get[T any](name string, f func(*snapshottest.Disk, string) (T, error)) (result T, _ error) {
+	err := m.do(func(d *snapshottest.Disk) (err error) {
+		result, err = f(d, name)
+		return err
+	})
+	return result, err
+}
+
+func (m mount) List(dir string) ([]string, error) { return m.get(dir, (*snapshottest.Disk).List) }
+
+func (m mount) Open(name string) (io.ReadCloser, error) {
+	content, err := m.get(name, (*snapshottest.Disk).Content)
+	return io.NopCloser(strings.NewReader(string(content))), err
+}
+
+func (m mount) Create(name string) (snapshot.File, error) {
+	f, err := m.get(name, (*snapshottest.Disk).Create)
+	return file{m, f, f}, err
+}
+
+func (m mount) Append(name string) (snapshot.File, error) {
+	f, err := m.get(name, (*snapshottest.Disk).Append)
+	return file{m, f, f}, err
+}
+
+func (m mount) Resume(string, int64, int64) (snapshot.File, error) { return nil, errors.ErrUnsupported }
+
+func (m mount) Lock(name string) (io.Closer, error) {
+	lock, err := m.get(name, (*snapshottest.Disk).Lock)
+	return file{mount: m, closer: lock}, err
+}
+
+type file struct {
+	mount  mount
+	inner  snapshot.File
+	closer io.Closer
+}
+
+func (f file) Write(b []byte) (n int, _ error) {
+	err := f.mount.do(func(*snapshottest.Disk) (err error) {
+		n, err = f.inner.Write(b)
+		f.mount.disk.written += n
+		return err
+	})
+	return n, err
+}
+
+func (f file) Sync() error {
+	time.Sleep(syncTime)
+	var hung chan struct{}
+	f.mount.disk.edit(func(d *disk) { hung = d.hung })
+	if hung != nil {
+		<-hung
+	}
+	return f.mount.do(func(*snapshottest.Disk) error { return f.inner.Sync() })
+}
+
+func (f file) Close() error {
+	return f.mount.do(func(*snapshottest.Disk) error { return f.closer.Close() })
+}
+
+// start starts nodes, and waits until they have opened the map.
+func (f *fleet) start(nodes ...int) {
+	for _, i := range nodes {
+		before := f.at(i)
+		f.Start(i)
+		for f.at(i) == before {
+			time.Sleep(syncTime)
+		}
+	}
+}
+
+// stopAll stops the running nodes at the same moment.
+func (f *fleet) stopAll() {
+	together(f.Running(), func(i int) {
+		if err := f.Stop(i); err != nil {
+			f.t.Errorf("n%d: %v", i, err)
+		}
+	})
+}
+
+func (s *story) keepOldDisks() {
+	s.oldDisks = map[int]*snapshottest.Disk{}
+	for _, i := range s.Running() {
+		s.disk(i).edit(func(d *disk) { s.oldDisks[i] = d.files.Copy(uint64(i)) })
+	}
+}
+
+func (s *story) mendDisks() {
+	for i := range s.Len() {
+		s.disk(i).mend()
+	}
+}
+
+// diskFault stops all members, or spoils the disk of one.
+func (s *story) diskFault() {
+	s.calm()
+	s.burst()
+	i := s.pick()
+	switch kind := s.random.IntN(8); kind {
+	case 0:
+		s.t.Logf("full disk at n%d", i)
+		s.disk(i).fill()
+		time.Sleep(time.Duration(s.random.IntN(4000)) * time.Millisecond)
+		s.burst()
+	case 1:
+		s.t.Logf("hung disk at n%d", i)
+		s.disk(i).hang()
+		time.Sleep(time.Duration(s.random.IntN(4000)) * time.Millisecond)
+		s.burst()
+		s.pause(200)
+		s.mendDisks()
+	case 2, 3:
+		s.markCrashed(i)
+		s.cutPower(i)
+		s.settle()
+		if old := s.oldDisks[i]; kind == 2 && old != nil {
+			s.t.Logf("old disk at n%d", i)
+			s.disk(i).replace(old.Copy(1))
+		} else {
+			s.t.Logf("damaged disk at n%d", i)
+			s.disk(i).flip("", s.random)
+		}
+		s.start(i)
+		s.calm()
+	default:
+		s.outage(kind)
+	}
+}
+
+// outage stops all members in one of several ways, and starts them again one by one.
+func (s *story) outage(kind int) {
+	s.outages.Add(1)
+	defer s.outages.Add(1)
+	running := s.shuffled()
+	if kind < 6 {
+		s.t.Logf("stop all of %v, in turn: %t", running, kind == 4)
+		for _, i := range running {
+			if s.stop(i); kind == 4 {
+				s.stopping.Wait()
+				s.burst()
+			}
+		}
+		s.stopping.Wait()
+	} else {
+		s.t.Logf("power cut of %v", running)
+		s.wasCut = true
+		s.markCrashed(running...)
+		s.cutPower(running...)
+	}
+	s.random.Shuffle(len(running), func(a, b int) { running[a], running[b] = running[b], running[a] })
+	for _, i := range slices.Backward(running) {
+		s.t.Logf("start n%d", i)
+		s.start(i)
+		time.Sleep([]time.Duration{0, 0, time.Second, 35 * time.Second}[s.random.IntN(4)])
+		s.burst()
+	}
+	s.calm()
+}
+
+func (s *story) markCrashed(nodes ...int) {
+	for _, i := range nodes {
+		s.ended.Store(lifeOf(s.Node(i).Self()), true)
+		s.crashed.Store(lifeOf(s.Node(i).Self()), true)
+	}
+}

@@ -1,0 +1,321 @@
+// Package call is the caller's side of a map. It finds the owner of a key, and retries until an owner has answered, in a way that
+// applies no write twice. Members that hold shards and members that hold nothing use it alike. It deals in encoded values.
+package call
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
+	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
+)
+
+// Holder is the caller's own share of the map.
+type Holder interface {
+	// Serve executes a call for a shard that this member owns. The request is valid only until it returns.
+	Serve(q *message.Request, reply message.Reply)
+	// Standing returns the term that this member has promised for a shard, and whether it follows the shard in that term.
+	Standing(shard int) (promised message.Term, follows bool)
+	// Await passes a response on once this member's copy has its change in a term, and replies Interrupted if it will not get that.
+	Await(shard int, t message.Term, r message.Response, reply message.Reply)
+	// Peek returns a key's record in this member's copy, if that is complete and gets all changes. It may be outdated, or may not last.
+	Peek(shard int, key string) (r replica.Record, has bool)
+	// WaitsFor returns why the member has not joined the map, or nil.
+	WaitsFor() error
+}
+
+// Load fetches the value of a missing key.
+type Load func(ctx context.Context, key string) (value []byte, found bool, err error)
+
+// Config is what a caller is made of.
+type Config struct {
+	Node   *hearsay.Node
+	Roster *roster.Roster
+	Holder Holder        // nil for a member that holds nothing
+	Merge  message.Merge // for owners that have none; may be nil
+	Load   Load          // likewise
+	TTL    time.Duration // that the owners presumably apply
+}
+
+// Caller makes the calls of one member. It is safe for concurrent use. An error wraps [ErrUncertain] if a write may have taken effect.
+type Caller struct {
+	Config
+	ctx    context.Context // ends when the map is closed
+	shards []shard
+	spare  sync.Pool // of *pending
+
+	writing  atomic.Int64 // calls that have a lane
+	isEnding atomic.Bool  // no further write begins
+	idle     pace.Signal  // that writing has fallen to 0 since
+}
+
+// shard is what a caller remembers of one shard.
+type shard struct {
+	mu      sync.Mutex
+	lanes   []*lane        // that are not in use
+	seen    replica.Vector // the newest state on which a response has rested
+	updates map[string]*updates
+	feeds   map[string]*feed
+}
+
+// lane numbers writes to one shard that follow one another. A member has as many lanes for a shard as it has had concurrent writes to it.
+type lane struct{ id, seq uint64 }
+
+// holderPatience is how long a member that holds nothing waits for a first holder, whose card may be on its way.
+const holderPatience = 3 * time.Second
+
+var errNoHolder = fmt.Errorf("%w: no member holds the map", ErrUnavailable)
+
+// New returns a caller that works until ctx ends.
+func New(ctx context.Context, cfg Config) *Caller {
+	return &Caller{Config: cfg, ctx: ctx, shards: make([]shard, len(cfg.Roster.View().Homes))}
+}
+
+// Drain refuses further writes, and waits for those in progress until ctx ends.
+func (c *Caller) Drain(ctx context.Context) {
+	c.isEnding.Store(true)
+	c.idle.Await(ctx, c.ctx.Done(), func() bool { return c.writing.Load() == 0 })
+}
+
+// request returns a request for a key.
+func (c *Caller) request(op message.Op, key string) *message.Request {
+	return &message.Request{Op: op, Key: key, Shard: place.ShardOf(key, len(c.shards))}
+}
+
+// Put sets the value of a key.
+func (c *Caller) Put(ctx context.Context, key string, value []byte, expiry message.Expiry) error {
+	q := c.request(message.Put, key)
+	q.Value, q.Expiry = value, expiry
+	_, err := c.do(ctx, q)
+	return err
+}
+
+// Delete removes a key.
+func (c *Caller) Delete(ctx context.Context, key string) error {
+	_, err := c.do(ctx, c.request(message.Delete, key))
+	return err
+}
+
+// Run has the owner of a key run an operation, and returns its result. ran is false if the owner lacks the operation, and no other has run it.
+func (c *Caller) Run(ctx context.Context, key, name string, argument []byte, expiry message.Expiry) (result string, ran bool, err error) {
+	q := c.request(message.Run, key)
+	q.Name, q.Value, q.Expiry = name, argument, expiry
+	r, err := c.do(ctx, q)
+	if errors.Is(err, errNoOperation) || errors.Is(err, hearsay.ErrTooOld) {
+		if !errors.Is(err, ErrUncertain) {
+			return "", false, nil
+		}
+	}
+	return r.Value, true, err
+}
+
+func checkSize(key string, value []byte) error {
+	if len(key) > message.KeyMax || len(value) > message.ValueMax {
+		return fmt.Errorf("%w: %d and %d bytes, want at most %d and %d", ErrTooLarge, len(key), len(value), message.KeyMax, message.ValueMax)
+	}
+	return nil
+}
+
+// do has the owner of a shard execute a request.
+func (c *Caller) do(ctx context.Context, q *message.Request) (message.Response, error) {
+	r, uncertain, err := c.try(ctx, q)
+	return r, Uncertain(err, uncertain)
+}
+
+// try is [Caller.do], and also reports whether an attempt before the last one may have taken effect.
+func (c *Caller) try(ctx context.Context, q *message.Request) (r message.Response, uncertain bool, err error) {
+	if err := checkSize(q.Key, q.Value); err != nil {
+		return r, false, err
+	}
+	s := &c.shards[q.Shard]
+	var l *lane
+	if q.Op.Writes() {
+		c.writing.Add(1)
+		defer c.endWrite()
+		if c.isEnding.Load() {
+			return r, false, ErrClosed
+		}
+		l = s.beginWrite(q)
+	}
+	r, uncertain, err = c.retry(ctx, q)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	// If a write may have reached two owners, its lane is not used again, so that both keep the receipt by which a join recognizes it.
+	if l != nil && !uncertain {
+		s.lanes = append(s.lanes, l)
+	}
+	if r.Forgets {
+		maps.DeleteFunc(s.seen, func(writer, n uint64) bool { return q.Seen[writer] == n })
+	}
+	if !s.seen.Has(r.Dot) {
+		if s.seen == nil {
+			s.seen = replica.Vector{}
+		}
+		s.seen[r.Dot.Writer] = r.Dot.N
+	}
+	return r, uncertain, err
+}
+
+func (c *Caller) endWrite() {
+	if c.writing.Add(-1) == 0 && c.isEnding.Load() {
+		c.idle.Notify()
+	}
+}
+
+// beginWrite gives a request its lane, and what else the owner needs to judge it.
+func (s *shard) beginWrite(q *message.Request) (l *lane) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if last := len(s.lanes) - 1; last >= 0 {
+		l, s.lanes = s.lanes[last], s.lanes[:last]
+	} else {
+		l = &lane{id: roster.RandomID()}
+	}
+	l.seq++
+	q.Lane, q.Seq = l.id, l.seq
+	if q.Op == message.Delete || q.Op == message.Run || q.Flags&message.Removes != 0 {
+		q.Seen = maps.Clone(s.seen)
+	}
+	return l
+}
+
+// retry sends a request until an owner has answered it for good.
+func (c *Caller) retry(ctx context.Context, q *message.Request) (_ message.Response, uncertain bool, _ error) {
+	began := time.Now()
+	var pause pace.Backoff
+	var owner *roster.Peer
+	for waited := time.Duration(0); ; waited = time.Since(began) {
+		view := c.Roster.View()
+		isUnheld := c.Holder == nil && !view.Any(place.Between(place.Greeting, place.Leaving))
+		var err error
+		switch {
+		case c.ctx.Err() != nil:
+			return message.Response{}, uncertain, ErrClosed
+		case isUnheld && ctx.Err() != nil:
+			err = fmt.Errorf("%w: %w", errNoHolder, ctx.Err())
+		case isUnheld && waited >= holderPatience && c.Node.Ready() == nil:
+			err = errNoHolder
+		case ctx.Err() != nil:
+			err = ctx.Err()
+		case waited >= message.CallTimeout:
+			err = fmt.Errorf("%w: no answer for %v", ErrUnavailable, message.CallTimeout)
+		}
+		if err != nil {
+			return message.Response{}, uncertain, c.blame(owner, err)
+		}
+		owner = view.Peers[view.Owner(q.Shard)]
+		r := c.attempt(ctx, owner, q, message.CallTimeout-waited, pause > 0)
+		if r.Status == message.Conflict && uncertain && q.Op == message.Swap {
+			// An earlier owner may have applied the swap, which Update is about to replace.
+			q.Op, q.Seq, q.Value, q.Flags, q.Expiry = message.Withdraw, q.Seq|replica.Withdrawn, nil, 0, 0
+			continue
+		}
+		if r.Status != message.Moved && r.Status != message.Interrupted {
+			if q.Op == message.Withdraw {
+				r.Status = message.Conflict
+			}
+			return r, uncertain, errorOf(&r)
+		}
+		uncertain = uncertain || (r.Status == message.Interrupted && q.Op.Writes())
+		pause.Wait(ctx, c.ctx.Done())
+	}
+}
+
+// blame adds what a call has waited for to its error.
+func (c *Caller) blame(owner *roster.Peer, err error) error {
+	if owner != nil {
+		m, _ := c.Node.LookupID(owner.ID)
+		return fmt.Errorf("owner %q: %w", m.Name, err)
+	}
+	reason := c.Node.Ready()
+	if c.Holder != nil {
+		reason = c.Holder.WaitsFor()
+	}
+	if reason == nil {
+		return err
+	}
+	return fmt.Errorf("%w: %w", reason, err)
+}
+
+// pending is an attempt that waits for its response. Those that have got it are used again.
+type pending struct {
+	answered chan message.Response
+	timer    *time.Timer
+	reply    message.Reply
+
+	holder Holder // of an attempt whose caller follows the shard, with that shard and its term
+	shard  int
+	term   message.Term
+}
+
+func newPending() *pending {
+	p := &pending{answered: make(chan message.Response, 1)}
+	finish := func(r message.Response) { p.answered <- r }
+	p.reply = func(r message.Response) {
+		if r.Awaits && p.holder != nil {
+			p.holder.Await(p.shard, p.term, r, finish)
+		} else {
+			finish(r)
+		}
+	}
+	return p
+}
+
+// attempt makes one attempt at a call. owner is nil if the owner is this member, or if there is none.
+func (c *Caller) attempt(ctx context.Context, owner *roster.Peer, q *message.Request, timeout time.Duration, isRetry bool) message.Response {
+	p, _ := c.spare.Get().(*pending)
+	if p == nil {
+		p = newPending()
+	}
+	p.holder, q.Follower = nil, 0
+	if c.Holder != nil && owner != nil {
+		var follows bool
+		if q.Promised, follows = c.Holder.Standing(q.Shard); follows && !isRetry {
+			q.Follower = c.Roster.View().Self.Run
+			p.holder, p.shard, p.term = c.Holder, q.Shard, q.Promised
+		}
+	}
+	switch {
+	case owner != nil:
+		owner.Call(q, isRetry, p.reply)
+	case c.Holder != nil:
+		c.Holder.Serve(q, p.reply)
+	default:
+		return message.Response{Status: message.Moved}
+	}
+	r, isAnswered := p.wait(ctx, c.ctx.Done(), timeout)
+	if isAnswered {
+		c.spare.Put(p)
+	}
+	return r
+}
+
+func (p *pending) wait(ctx context.Context, closed <-chan struct{}, timeout time.Duration) (_ message.Response, isAnswered bool) {
+	if len(p.answered) > 0 { // even if ctx has ended
+		return <-p.answered, true
+	}
+	if p.timer == nil {
+		p.timer = time.NewTimer(timeout)
+	} else {
+		p.timer.Reset(timeout)
+	}
+	defer p.timer.Stop()
+	select {
+	case r := <-p.answered:
+		return r, true
+	case <-ctx.Done():
+	case <-closed:
+	case <-p.timer.C:
+	}
+	return message.Response{Status: message.Interrupted}, false
+}

@@ -1,0 +1,188 @@
+package call
+
+import (
+	"context"
+	"fmt"
+	"runtime/debug"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/shard/internal/field"
+	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
+)
+
+const (
+	// readsAtOnce is how many calls GetAll and Len have in flight. It lets all shards be asked in one round trip.
+	readsAtOnce = 512
+	// listsAtOnce is how many shards All reads ahead. Each holds one page in memory.
+	listsAtOnce = 16
+)
+
+// Guard runs a function of the program, and turns a panic into an error. It is for functions that may run at another member
+// than their caller's, so that the result does not depend on where they run.
+func Guard(node *hearsay.Node, what string, f func() error) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			node.Logger().Error("a function of a map panicked", "function", what, "panic", cause, "stack", string(debug.Stack()))
+			err = fmt.Errorf("panic: %v", cause)
+		}
+	}()
+	return f()
+}
+
+// read makes a call that returns the entry of a key, and also returns the tag of its versions.
+func (c *Caller) read(ctx context.Context, q *message.Request) (e message.Entry, tag string, err error) {
+	r, err := c.do(ctx, q)
+	if err == nil && r.Status == message.LoadIt {
+		r, err = c.load(ctx, q, r.Version)
+	}
+	switch {
+	case err != nil:
+		return e, "", err
+	case r.Status == message.Unmerged:
+		e, err = c.resolve(q.Key, replica.Record(r.Value))
+		return e, r.Version, err
+	}
+	return message.Entry{Key: q.Key, Value: r.Value, Found: r.Version != "", Expires: r.Expires}, r.Version, nil
+}
+
+func (c *Caller) resolve(key string, r replica.Record) (e message.Entry, _ error) {
+	err := Guard(c.Node, "Merge", func() (err error) {
+		e, err = message.Resolve(key, r, c.Merge)
+		return err
+	})
+	if err != nil {
+		return message.Entry{}, unmergeable(err)
+	}
+	return e, nil
+}
+
+// Get returns the entry of a key. A cache loads a missing key, and gives it an expiry.
+func (c *Caller) Get(ctx context.Context, key string, expiry message.Expiry) (message.Entry, error) {
+	q := c.request(message.Get, key)
+	q.Flags, q.Expiry = message.Loads, expiry
+	if c.Load != nil {
+		q.Flags |= message.CanLoad
+	}
+	e, _, err := c.read(ctx, q)
+	return e, err
+}
+
+// Fill loads the key of a request, and returns the request that gives its owner the result.
+func Fill(ctx context.Context, node *hearsay.Node, load Load, get *message.Request, token uint64) *message.Request {
+	ctx, cancel := context.WithTimeout(ctx, message.CallTimeout)
+	defer cancel()
+	q := &message.Request{Op: message.Fill, Key: get.Key, Shard: get.Shard, Expiry: get.Expiry, Token: token}
+	found := false
+	err := Guard(node, "Load", func() (err error) {
+		if q.Value, found, err = load(ctx, q.Key); err == nil {
+			err = checkSize(q.Key, q.Value)
+		}
+		return err
+	})
+	switch {
+	case err != nil:
+		q.Flags, q.Value = message.Fails, fmt.Appendf(nil, "load: %.4096s", err)
+	case !found:
+		q.Flags, q.Value = message.Removes, nil
+	}
+	return q
+}
+
+// load loads a key for an owner that cannot. Other callers wait for the result, so it goes on if ctx ends.
+func (c *Caller) load(ctx context.Context, get *message.Request, token string) (message.Response, error) {
+	var r message.Response
+	filled := make(chan error, 1)
+	go func() {
+		number, _ := strconv.ParseUint(token, 10, 64) // the owner ignores a wrong one
+		var err error
+		r, err = c.do(c.ctx, Fill(c.ctx, c.Node, c.Load, get, number))
+		filled <- err
+	}()
+	select {
+	case err := <-filled:
+		return r, err
+	case <-ctx.Done():
+		return message.Response{}, ctx.Err()
+	}
+}
+
+// GetAll returns the entries of some keys, in their order.
+func (c *Caller) GetAll(ctx context.Context, keys []string, expiry message.Expiry) ([]message.Entry, error) {
+	entries := make([]message.Entry, len(keys))
+	return entries, pace.Each(ctx, len(keys), readsAtOnce, func(ctx context.Context, i int) (err error) {
+		entries[i], err = c.Get(ctx, keys[i], expiry)
+		return err
+	})
+}
+
+// Len returns the sum of the numbers of keys that the shards have.
+func (c *Caller) Len(ctx context.Context) (n int, _ error) {
+	var mu sync.Mutex
+	err := pace.Each(ctx, len(c.shards), readsAtOnce, func(ctx context.Context, shard int) error {
+		r, err := c.do(ctx, &message.Request{Op: message.Count, Shard: shard})
+		count := field.Reader[string]{Rest: r.Value}
+		mu.Lock()
+		defer mu.Unlock()
+		n += count.Index()
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	return n, nil
+}
+
+// All calls yield with the entries whose keys have a prefix, until that returns false.
+//
+// The pages of a shard cover disjoint ranges of keys, whichever owners answer them, so a key that exists throughout is in exactly one.
+func (c *Caller) All(ctx context.Context, prefix string, yield func(message.Entry) bool) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	pages := make(chan string)
+	var errList error
+	go func() {
+		defer close(pages)
+		errList = pace.Each(ctx, len(c.shards), listsAtOnce, func(ctx context.Context, shard int) error {
+			return c.list(ctx, shard, prefix, pages)
+		})
+	}()
+	for page := range pages {
+		for in := (field.Reader[string]{Rest: page}); in.More(); {
+			key, record := strings.Clone(in.Text()), replica.Record(strings.Clone(in.Text())) // the program may keep them
+			if in.Err != nil {
+				return in.Err
+			}
+			e, err := c.resolve(key, record)
+			if err != nil || !yield(e) {
+				return err
+			}
+		}
+	}
+	return errList
+}
+
+// list reads the pages of a shard. The Version of a response is empty after the last, and otherwise the start of the next.
+func (c *Caller) list(ctx context.Context, shard int, prefix string, pages chan<- string) error {
+	if len(prefix) > message.KeyMax {
+		return nil
+	}
+	for from := ""; ; {
+		r, err := c.do(ctx, &message.Request{Op: message.List, Shard: shard, Name: prefix, Version: from})
+		if err != nil {
+			return err
+		}
+		select {
+		case pages <- r.Value:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if from = r.Version; from == "" {
+			return nil
+		}
+	}
+}

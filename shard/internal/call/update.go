@@ -1,0 +1,305 @@
+package call
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
+	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
+	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
+)
+
+// An update first tries its luck: it reads the key, best from this member's own copy, runs its function, and swaps. If that conflicts, or
+// other callers of this member are updating the key, it lines up. One goroutine for the key asks the owner for a turn, in which no other
+// writer comes between. It passes the value from one waiting caller to the next, and writes the last result with one swap. So a function runs
+// about twice at most, and the round trips are shared, however many callers there are.
+//
+// The value in a turn may not last, and neither may the results of the callers before. No caller returns until the swap has confirmed them.
+
+// Change is the function of an update. It runs in the goroutine of its caller.
+type Change func(message.Entry) (message.Edit, error)
+
+const (
+	// turnBudget is how long the functions of one turn may take together, if others wait. The rest of the turn is for the round trip.
+	turnBudget = message.TurnLimit / 2
+	// turnCallers bounds the callers of one turn, so that the first is not kept waiting long by the others.
+	turnCallers = 1024
+)
+
+// updates are this member's updates of one key. The shard's mu guards them.
+type updates struct {
+	isTrying  bool // one caller is trying its luck
+	isRunning bool // a goroutine takes turns for those in line
+	line      []*updater
+	grown     chan struct{} // signals that the line has grown
+}
+
+// updater is one place in a line. Its channels have room for the one value that each gets.
+type updater struct {
+	entry   chan message.Entry
+	edit    chan message.Edit // of Action Leave if the function has failed; closed if the caller is gone
+	outcome chan outcome
+}
+
+// outcome says what has become of a turn. With a conflict, its callers line up again.
+type outcome struct {
+	err       error
+	uncertain bool // the edits may have taken effect, even if there is a conflict
+}
+
+// Update applies a function to a key. An error of the function is returned as it is, once the entry that it has got is confirmed.
+func (c *Caller) Update(ctx context.Context, key string, f Change) error {
+	if err := checkSize(key, nil); err != nil {
+		return err
+	}
+	checked := func(e message.Entry) (message.Edit, error) {
+		edit, err := f(e)
+		if err == nil {
+			err = checkSize(key, edit.Value)
+		}
+		if err != nil {
+			return message.Edit{}, err
+		}
+		return edit, nil
+	}
+	q := c.request(message.Get, key)
+	o, uncertain := c.tryLuck(ctx, q, checked), false
+	for began := time.Now(); ; o = c.lineUp(ctx, q, checked) {
+		uncertain = uncertain || o.uncertain
+		if o.err != errConflict { //nolint:errorlint // the function's own error may wrap that of another map
+			return Uncertain(o.err, uncertain)
+		}
+		if time.Since(began) > message.CallTimeout {
+			return Uncertain(fmt.Errorf("%w: other writers have come between for %v", ErrUnavailable, message.CallTimeout), uncertain)
+		}
+	}
+}
+
+// withUpdates runs a function on the updates of a key, under the lock. They exist only while there are any.
+func (s *shard) withUpdates(key string, f func(*updates)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	u := s.updates[key]
+	if u == nil {
+		if s.updates == nil {
+			s.updates = map[string]*updates{}
+		}
+		u = new(updates)
+		s.updates[key] = u
+	}
+	if f(u); !u.isTrying && !u.isRunning {
+		delete(s.updates, key)
+	}
+}
+
+// tryLuck makes an update without a turn, unless this member has others for the key. get is a read of the key.
+func (c *Caller) tryLuck(ctx context.Context, get *message.Request, f Change) outcome {
+	s, isFirst := &c.shards[get.Shard], false
+	s.withUpdates(get.Key, func(u *updates) {
+		isFirst = !u.isTrying && !u.isRunning
+		u.isTrying = u.isTrying || isFirst
+	})
+	if !isFirst {
+		return outcome{err: errConflict}
+	}
+	defer s.withUpdates(get.Key, func(u *updates) { u.isTrying = false })
+
+	entry, tag, isPeeked := c.peek(get)
+	if !isPeeked {
+		var err error
+		if entry, tag, err = c.read(ctx, get); err != nil {
+			return outcome{err: err}
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return outcome{err: err}
+	}
+	edit, errOwn := f(entry)
+	if edit.Action == message.Leave && !isPeeked {
+		return outcome{err: errOwn}
+	}
+	o := c.commit(ctx, get, tag, edit, 0)
+	if o.err == nil {
+		o.err = errOwn
+	}
+	return o
+}
+
+// peek returns a key's entry in this member's own copy, if that has the key without concurrent values, or lacks it.
+func (c *Caller) peek(get *message.Request) (_ message.Entry, tag string, has bool) {
+	if c.Holder == nil {
+		return message.Entry{}, "", false
+	}
+	record, has := c.Holder.Peek(get.Shard, get.Key)
+	record = record.Unexpired(message.Now())
+	if _, others := record.Cut(); !has || others != "" {
+		return message.Entry{}, "", false
+	}
+	entry, _ := message.Resolve(get.Key, record, nil) // only Merge fails
+	return entry, record.Tag(), true
+}
+
+// commit makes an edit if the key still has the versions of a tag, and ends the turn with a token. Without an edit, it only confirms them.
+func (c *Caller) commit(ctx context.Context, get *message.Request, tag string, edit message.Edit, token uint64) outcome {
+	q := &message.Request{Op: message.Swap, Key: get.Key, Shard: get.Shard, Version: tag, Value: edit.Value, Expiry: edit.Expiry, Token: token}
+	switch edit.Action {
+	case message.Remove:
+		q.Flags = message.Removes
+	case message.Leave:
+		q.Op = message.Check
+	case message.Set:
+	}
+	_, uncertain, err := c.try(ctx, q)
+	if q.Op == message.Check && errors.Is(err, hearsay.ErrTooOld) {
+		var now string
+		if _, now, err = c.read(ctx, get); err == nil && now != tag {
+			err = errConflict
+		}
+	}
+	return outcome{err, uncertain && err != nil}
+}
+
+// lineUp makes one attempt at an update in a turn.
+func (c *Caller) lineUp(ctx context.Context, get *message.Request, f Change) outcome {
+	s := &c.shards[get.Shard]
+	me := &updater{make(chan message.Entry, 1), make(chan message.Edit, 1), make(chan outcome, 1)}
+	defer close(me.edit)
+	s.withUpdates(get.Key, func(u *updates) {
+		u.line = append(u.line, me)
+		if !u.isRunning {
+			u.isRunning, u.grown = true, make(chan struct{}, 1)
+			go c.takeTurns(s, new(*get), u)
+		}
+		pace.Wake(u.grown)
+	})
+	var edit message.Edit
+	var errOwn error
+	for {
+		select {
+		case entry := <-me.entry:
+			edit, errOwn = f(entry)
+			me.edit <- edit
+		case o := <-me.outcome:
+			if edit.Action == message.Leave { // the failure is not that of this caller's write
+				o.uncertain = false
+				if errors.Is(o.err, ErrUncertain) || errors.Is(o.err, ErrFull) {
+					o.err = errConflict
+				}
+			}
+			if o.err == nil {
+				o.err = errOwn
+			}
+			return o
+		case <-ctx.Done():
+			return outcome{ctx.Err(), edit.Action != message.Leave}
+		}
+	}
+}
+
+// takeTurns serves the line of a key until that is empty.
+func (c *Caller) takeTurns(s *shard, get *message.Request, u *updates) {
+	for conflicts := 0; ; {
+		isRunning := false
+		s.withUpdates(get.Key, func(u *updates) {
+			u.isRunning = len(u.line) > 0
+			isRunning = u.isRunning
+		})
+		if !isRunning {
+			return
+		}
+		began := time.Now()
+		if err := c.takeTurn(s, get, u); errors.Is(err, errConflict) {
+			// An owner of 0.11 gives no turns. Rivals pause for a few attempts' time, so that they do not collide again.
+			sleep.For(c.ctx, rand.N(1+min(time.Since(began)*time.Duration(min(conflicts, 8)), pace.PauseMax)))
+			conflicts++
+		} else {
+			conflicts = 0
+		}
+	}
+}
+
+// takeTurn gets a turn, runs the functions of the callers in line, and tells them the outcome.
+func (c *Caller) takeTurn(s *shard, get *message.Request, u *updates) error {
+	token := roster.RandomID()
+	entry, tag, err := c.read(c.ctx, &message.Request{Op: message.Turn, Key: get.Key, Shard: get.Shard, Token: token})
+	if errors.Is(err, hearsay.ErrTooOld) {
+		entry, tag, err = c.read(c.ctx, get)
+	}
+	s.mu.Lock()
+	n := min(len(u.line), turnCallers)
+	callers := u.line[:n:n]
+	u.line = u.line[n:]
+	s.mu.Unlock()
+
+	o := outcome{err: err}
+	if err == nil {
+		var last message.Edit
+		last, n = c.runInTurn(s, u, callers, entry)
+		s.mu.Lock()
+		u.line, callers = slices.Concat(callers[n:], u.line), callers[:n]
+		s.mu.Unlock()
+		o = c.commit(c.ctx, get, tag, last, token)
+	}
+	for _, caller := range callers {
+		select {
+		case caller.outcome <- o:
+		default: // it was too slow, and has been told so
+		}
+	}
+	return o.err
+}
+
+// runInTurn passes an entry from one caller to the next. It returns the last edit, and how many callers have had their chance.
+func (c *Caller) runInTurn(s *shard, u *updates, callers []*updater, entry message.Entry) (last message.Edit, n int) {
+	budget := time.NewTimer(turnBudget)
+	defer budget.Stop()
+	for i, caller := range callers {
+		caller.entry <- entry
+		edit, isInTime := c.awaitEdit(s, u, caller, budget.C, len(callers) == 1)
+		if !isInTime {
+			caller.outcome <- outcome{err: errConflict}
+			callers[i] = &updater{} // takes no outcome
+			return last, i + 1
+		}
+		switch edit.Action {
+		case message.Set:
+			expiry := edit.Expiry
+			if expiry == 0 {
+				expiry = message.After(c.TTL)
+			}
+			last, entry = edit, message.Entry{Key: entry.Key, Value: string(edit.Value), Found: true, Expires: expiry.From(message.Now())}
+		case message.Remove:
+			last, entry = edit, message.Entry{Key: entry.Key}
+		case message.Leave:
+		}
+	}
+	return last, len(callers)
+}
+
+// awaitEdit waits for a caller's function until the budget is spent. One that is alone may take longer, until somebody lines up.
+func (c *Caller) awaitEdit(s *shard, u *updates, caller *updater, budget <-chan time.Time, isAlone bool) (_ message.Edit, isInTime bool) {
+	var grown <-chan struct{}
+	for {
+		select {
+		case edit := <-caller.edit:
+			return edit, true
+		case <-c.ctx.Done():
+			return message.Edit{}, false
+		case <-budget:
+			grown = u.grown
+		case <-grown:
+		}
+		s.mu.Lock()
+		isAlone = isAlone && len(u.line) == 0
+		s.mu.Unlock()
+		if !isAlone {
+			return message.Edit{}, false
+		}
+	}
+}

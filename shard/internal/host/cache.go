@@ -1,0 +1,200 @@
+package host
+
+import (
+	"math"
+	"math/rand/v2"
+	"strconv"
+
+	"github.com/hearsay-gossip/hearsay/shard/internal/call"
+	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
+	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
+)
+
+// Only an owner evicts, since only it sees the reads. Each member divides its limit evenly among the shards that it holds, and a shard
+// may take the smallest share that any of its members gives it. An owner pools the shares of its shards. All of that follows from the
+// cards, so no member has to ask another to make room.
+
+// budgetOf returns how many shards a run owns, and how many bytes those may take.
+func budgetOf(v *roster.View, run uint64) (owns int, budget int64) {
+	held := map[uint64]int64{}
+	for _, homes := range v.Homes {
+		for _, home := range homes {
+			held[home.Run]++
+		}
+	}
+	for shard, homes := range v.Homes {
+		if v.Owner(shard) != run {
+			continue
+		}
+		share := int64(math.MaxInt64)
+		for _, home := range homes {
+			share = min(share, v.Cards[home.Run].MaxBytes/held[home.Run])
+		}
+		owns, budget = owns+1, budget+share
+	}
+	return owns, budget
+}
+
+// use ranks a key of a cache. A new key ranks above all that were added before it. One that is used again stays for as long
+// as it takes to add twice as many keys as the member has, so a burst of keys that are used once does not push it out.
+func (l *lead) use(key string, isRepeated bool) {
+	h := l.host
+	switch {
+	case !h.cfg.Cache:
+	case isRepeated:
+		l.copy.Use(key, h.uses.Load()+uint64(2*l.view.owns*l.copy.Len()))
+	default:
+		l.copy.Use(key, h.uses.Add(1))
+	}
+}
+
+// An eviction takes the key of the lowest rank among a few random ones.
+const sampleShards, sampleKeys = 4, 4
+
+// evict removes keys from a cache until this member's shards fit its budget. The caller holds no lock.
+func (h *Host) evict() {
+	if !h.cfg.Cache {
+		return
+	}
+	for v := h.view.Load(); v.isCache && h.ownedBytes.Load() > v.budget; v = h.view.Load() {
+		s, key := h.findVictim(v)
+		if s == nil {
+			return
+		}
+		s.locked(func() {
+			if s.lead != nil && s.copy.Get(key) != "" {
+				s.lead.remove(key, "")
+				h.evictions.Add(1)
+			}
+		})
+	}
+}
+
+func (h *Host) findVictim(v *view) (victim *shard, key string) {
+	lowest, sampled, start := uint64(math.MaxUint64), 0, rand.IntN(len(h.shards))
+	for i := 0; i < len(h.shards) && sampled < sampleShards; i++ {
+		s := h.shards[(start+i)%len(h.shards)]
+		if v.Owner(s.index) != h.run {
+			continue
+		}
+		s.mu.Lock()
+		if s.lead != nil && s.copy.Len() > 0 {
+			sampled++
+			for range sampleKeys {
+				if candidate, rank := s.copy.Sample(rand.Uint()); rank < lowest {
+					victim, key, lowest = s, candidate, rank
+				}
+			}
+		}
+		s.mu.Unlock()
+	}
+	return victim, key
+}
+
+// loads are the missing keys of a shard that are being fetched.
+type loads struct {
+	byToken map[uint64]*load
+	byKey   map[string]*load // without those that a write has overtaken, which are not stored, and which no further call joins
+}
+
+type load struct {
+	key     string
+	token   uint64
+	callers []parked
+	lent    tick // when a caller was last told to fetch the key; 0 if this member does that
+}
+
+// lendPatience is how long other callers wait for one that fetches a key, before one of them does so too. It may have crashed.
+const lendPatience = 5 * ticksPerSecond
+
+func (all *loads) overtake(key string) { delete(all.byKey, key) }
+
+// load has a call wait until its missing key has been fetched, and reports whether it does.
+func (l *lead) load(c parked) bool {
+	h := l.host
+	running := l.loads.byKey[c.Key]
+	canLoad := h.cfg.Load != nil || c.Flags&message.CanLoad != 0
+	if !h.cfg.Cache || c.Flags&message.Loads == 0 || (running == nil && !canLoad) {
+		return false
+	}
+	c = c.keep()
+	if running != nil {
+		running.callers = append(running.callers, c)
+		return true
+	}
+	if l.loads.byKey == nil {
+		l.loads = loads{map[uint64]*load{}, map[string]*load{}}
+	}
+	running = &load{key: c.Key, token: roster.RandomID()}
+	l.loads.byToken[running.token], l.loads.byKey[c.Key] = running, running
+	if h.cfg.Load == nil {
+		running.lent = c.since
+		c.reply(message.Response{Status: message.LoadIt, Version: strconv.FormatUint(running.token, 10)})
+		return true
+	}
+	running.callers = []parked{c}
+	go func() {
+		fill := &message.Request{Op: message.Fill, Key: c.Key, Shard: c.Shard, Token: running.token, Flags: message.Fails, Value: []byte("Load has ended its goroutine")}
+		defer func() { h.Serve(fill, func(message.Response) {}) }()
+		fill = call.Fill(h.ctx, h.node, h.cfg.Load, c.Request, running.token)
+	}()
+	return true
+}
+
+// fill takes the result of a load, and answers all who have waited for it. They began before any write that has overtaken the load,
+// so the result is right for them even if it is not stored.
+func (l *lead) fill(c parked, old replica.Record, now uint64) {
+	running := l.loads.byToken[c.Token]
+	isCurrent := running != nil && l.loads.byKey[c.Key] == running
+	var r message.Response
+	switch {
+	case c.Flags&message.Fails != 0:
+		r = message.Response{Status: message.Failed, Value: string(c.Value)}
+	case c.Flags&message.Removes == 0:
+		item := l.newItem(c.Key, message.Edit{Value: c.Value, Expiry: c.Expiry}, now)
+		r, _ = l.host.describe(c, item.Record())
+		r.Dot = replica.Dot{}
+		if isCurrent && old == "" && l.whoIsFull() == "" {
+			l.commit(replica.Change{Item: item})
+			l.use(c.Key, false)
+		}
+	}
+	c.reply(r)
+	if running != nil {
+		l.endLoad(running)
+		for _, caller := range running.callers {
+			caller.reply(r)
+		}
+	}
+}
+
+func (l *lead) endLoad(running *load) {
+	delete(l.loads.byToken, running.token)
+	if l.loads.byKey[running.key] == running {
+		delete(l.loads.byKey, running.key)
+	}
+}
+
+// reviewLoads has another caller fetch each key whose loader has been silent, and gives up the loads that nobody will finish.
+func (l *lead) reviewLoads(now tick) {
+	for _, running := range l.loads.byToken {
+		if running.lent == 0 || now-running.lent < lendPatience {
+			continue
+		}
+		if len(running.callers) == 0 {
+			if now-running.lent > callTicks {
+				l.endLoad(running)
+			}
+			continue
+		}
+		next := running.callers[0]
+		running.callers = running.callers[1:]
+		if next.Flags&message.CanLoad == 0 {
+			l.read(next, l.lookUp(next.Key, message.Now()))
+			continue
+		}
+		running.lent = now
+		next.reply(message.Response{Status: message.LoadIt, Version: strconv.FormatUint(running.token, 10)})
+	}
+}

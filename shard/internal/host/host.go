@@ -1,0 +1,242 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
+	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
+	"github.com/hearsay-gossip/hearsay/shard/internal/call"
+	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
+	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
+)
+
+// Config has the options of a map that do not depend on the type of its values.
+type Config struct {
+	Name            string
+	Shards, Copies  int
+	TTL             time.Duration
+	MaxBytes        int64
+	InMemory, Cache bool
+	Merge           message.Merge // may be nil
+	Load            call.Load     // likewise
+	FS              snapshot.AppendFS
+}
+
+// Host is one run of a member of a map, from Open to Close. It deals in encoded values, and is safe for concurrent use.
+type Host struct {
+	Calls *call.Caller
+
+	cfg    Config
+	node   *hearsay.Node
+	site   sharding.Site
+	log    *slog.Logger
+	run    uint64
+	roster *roster.Roster
+	shards []*shard
+	disk   *disk // nil for a member in memory
+	ledger *ledger
+	doubts *doubts
+
+	ctx     context.Context // ends when the map is closed
+	cancel  context.CancelFunc
+	view    atomic.Pointer[view]
+	changed pace.Signal // of members, owners or followers
+
+	life
+	upkeep
+	operations sync.Map // of Operation, by name
+
+	bytes, ownedBytes       atomic.Int64
+	uses                    atomic.Uint64 // counts the keys that a cache has added
+	lost, merges, evictions atomic.Uint64
+}
+
+// view is the members at one moment, with what follows from them.
+type view struct {
+	*roster.View
+	peers map[uint64]*peer
+
+	isCache bool  // all members say so
+	owns    int   // the shards of this member
+	budget  int64 // of a cache: the bytes that those shards may take together
+	isPair  bool  // just two members with disks serve
+	// hasCompany is set if this member is stopping, and another with a disk has served since it began. That one may take it for gone.
+	hasCompany bool
+}
+
+// ErrOpen means that a node has a map open already.
+var ErrOpen = errors.New("the node has this map open")
+
+// opened has a key for each map whose name is in use on a node of this process.
+var opened sync.Map
+
+type openedKey struct {
+	node *hearsay.Node
+	name string
+}
+
+// reserve takes the name of a map on a node, until release is called.
+func reserve(node *hearsay.Node, name string) (release func(), _ error) {
+	select {
+	case <-node.Done():
+		return nil, call.ErrClosed
+	default:
+	}
+	if _, taken := opened.LoadOrStore(openedKey{node, name}, nil); taken {
+		return nil, ErrOpen
+	}
+	return func() { opened.Delete(openedKey{node, name}) }, nil
+}
+
+// lastSavePatience is how long the end of a run waits for a disk that hangs.
+const lastSavePatience = 5 * time.Second
+
+// Open reads the member's files, and begins a run. ctx bounds only the reading.
+func Open(ctx context.Context, node *hearsay.Node, cfg Config) (*Host, error) {
+	release, err := reserve(node, cfg.Name)
+	if err != nil {
+		return nil, err
+	}
+	h := &Host{cfg: cfg, node: node, site: door.Inside.ShardSite(node), log: node.Logger().With("map", cfg.Name)}
+	h.life.init()
+	h.upkeep.init()
+	h.ledger, h.doubts = newLedger(h), newDoubts(h)
+	for i := range cfg.Shards {
+		h.shards = append(h.shards, &shard{host: h, index: i, copy: replica.New()})
+	}
+	if err := openDisk(ctx, h); err != nil {
+		release()
+		return nil, err
+	}
+	h.ctx, h.cancel = context.WithCancel(context.Background())
+	self := place.Card{MaxBytes: cfg.MaxBytes, Cache: cfg.Cache, Disk: h.disk.identity()}
+	h.roster = roster.New(h.ctx, node, cfg.Name, cfg.Shards, cfg.Copies, &self)
+	h.run = h.roster.Self().Run
+	h.Calls = call.New(h.ctx, call.Config{Node: node, Roster: h.roster, Holder: h, Merge: cfg.Merge, Load: cfg.Load, TTL: cfg.TTL})
+	h.onView(h.roster.View())
+	h.disk.start()
+
+	unlisten, err := h.roster.Endpoint.Serve(h)
+	if err != nil {
+		defer release()
+		h.cancel()
+		return nil, errors.Join(call.ErrClosed, err, h.disk.close())
+	}
+	unlist := door.Inside.AddShard(node, h)
+	context.AfterFunc(h.ctx, func() {
+		defer close(h.stopped)
+		defer release()
+		defer unlist()
+		unlisten()
+		h.errLastSave = h.disk.close()
+	})
+	h.roster.AnswerGreetings()
+	h.answerLetters()
+	h.roster.Follow(h.onView, h.Stop)
+	go h.join()
+	go h.claimShards()
+	go h.maintain()
+	return h, nil
+}
+
+// Stop ends the run at once, as a crash would, and returns when its files are closed.
+func (h *Host) Stop() {
+	h.cancel()
+	<-h.stopped
+}
+
+func (h *Host) answerLetters() {
+	e := h.roster.Endpoint
+	claimLetter.Handle(e, h.onClaims)
+	offerLetter.Handle(e, h.onOffers)
+	copyLetter.Handle(e, h.onCopy)
+	reportLetter.Handle(e, h.onReport)
+}
+
+// onView adapts the member to a view of the roster.
+func (h *Host) onView(members *roster.View) {
+	before := h.view.Load()
+	if before == nil {
+		before = &view{View: new(roster.View)}
+	}
+	v := &view{View: members, peers: map[uint64]*peer{}, isCache: true, hasCompany: before.hasCompany}
+	for run, p := range members.Peers {
+		if v.peers[run] = before.peers[run]; v.peers[run] == nil || v.peers[run].Peer != p {
+			v.peers[run] = newPeer(h, p)
+		}
+		v.peers[run].card.Store(new(members.Cards[run]))
+	}
+	disks := 0
+	for run, c := range members.Cards {
+		v.isCache = v.isCache && c.Cache
+		if c.Disk != 0 && c.Phase.Serves() {
+			disks++
+		}
+		isCompany := run != h.run && c.Disk != 0 && c.Phase >= place.Serving
+		v.hasCompany = v.hasCompany || (isCompany && members.Self.Phase >= place.Draining)
+	}
+	v.isPair = disks == 2
+	v.owns, v.budget = before.owns, before.budget
+	isNewLayout := v.Layout != before.Layout
+	if isNewLayout {
+		v.owns, v.budget = budgetOf(members, h.run)
+	}
+	h.view.Store(v)
+	h.ledger.note(members)
+	if isNewLayout {
+		for _, s := range h.shards {
+			s.locked(func() { s.reassign(v) })
+		}
+	}
+	for run, p := range v.peers {
+		if before.peers[run] != p {
+			p.start()
+		}
+	}
+	h.changed.Notify()
+}
+
+// shardAt returns the shard with an index that a peer has sent.
+func (h *Host) shardAt(index int) (*shard, error) {
+	if index < 0 || index >= len(h.shards) {
+		return nil, fmt.Errorf("there is no shard %d", index)
+	}
+	return h.shards[index], nil
+}
+
+// allShards reports whether a condition holds for all shards. It runs under the lock of each.
+func (h *Host) allShards(are func(*shard) bool) bool {
+	for _, s := range h.shards {
+		s.mu.Lock()
+		is := are(s)
+		s.mu.Unlock()
+		if !is {
+			return false
+		}
+	}
+	return true
+}
+
+// eachShard runs a function under the lock of each shard.
+func (h *Host) eachShard(f func(*shard)) {
+	h.allShards(func(s *shard) bool {
+		f(s)
+		return true
+	})
+}
+
+// await waits until a condition holds, and reports whether it does. It gives up when ctx ends or the map is closed.
+func (h *Host) await(ctx context.Context, holds func(*view) bool) bool {
+	return h.changed.Await(ctx, h.ctx.Done(), func() bool { return holds(h.view.Load()) })
+}

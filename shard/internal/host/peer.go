@@ -1,0 +1,158 @@
+package host
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/hearsay-gossip/hearsay/shard/internal/link"
+	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
+	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
+)
+
+// peer is another member, as the shards of this one see it.
+type peer struct {
+	*roster.Peer
+	host   *Host
+	card   atomic.Pointer[place.Card] // the latest
+	disk   progress
+	window window
+
+	// owed is the last ticket of this member's disk that the peer may wait for, and told the last that it has been sent as saved.
+	owed, told atomic.Uint64
+
+	mu  sync.Mutex
+	due []*follower // that have changes to send
+}
+
+var offerLetter = link.Letter[[]message.Offer, []message.Verdict]{Name: "offer"}
+
+func newPeer(h *Host, of *roster.Peer) *peer {
+	p := &peer{Peer: of, host: h, window: newWindow()}
+	if h.disk != nil {
+		p.owed.Store(h.disk.Ticket()) // it may have sent changes while this member doubted it
+	}
+	return p
+}
+
+func (p *peer) start() {
+	p.Feed(p)
+	p.Wake()
+	go p.converse()
+}
+
+// converse sends the peer offers and reports whenever there are any.
+func (p *peer) converse() {
+	ctx := p.Context()
+	var pause pace.Backoff
+	for ctx.Err() == nil {
+		changed := p.host.changed.Next()
+		if !p.sendOffers() || !p.sendReport() {
+			pause.Wait(ctx, nil)
+			continue
+		}
+		pause = 0
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// sendOffers sends the offers for the shards that the peer should begin to follow. It reports whether none is left.
+func (p *peer) sendOffers() bool {
+	var followers []*follower
+	var offers []message.Offer
+	size := 0
+	p.host.eachShard(func(s *shard) {
+		if s.lead == nil || size >= message.Bytes {
+			return
+		}
+		for _, f := range s.lead.followers {
+			if f.peer == p && f.state == appointed {
+				followers, offers = append(followers, f), append(offers, f.first)
+				size += f.first.Size()
+			}
+		}
+	})
+	if len(offers) == 0 {
+		return true
+	}
+	verdicts, err := offerLetter.Send(p.Context(), p.Peer.Peer, offers)
+	if err != nil || len(verdicts) != len(offers) {
+		return false
+	}
+	for i, f := range followers {
+		f.lead.locked(func() { f.heed(verdicts[i], f.acked) })
+	}
+	return size < message.Bytes
+}
+
+func (p *peer) addDue(f *follower) {
+	p.mu.Lock()
+	p.due = append(p.due, f)
+	p.mu.Unlock()
+	p.Wake()
+}
+
+// sentPart is a part that waits for its ack.
+type sentPart struct {
+	follower *follower
+	at       position
+}
+
+// Next implements [link.Source].
+func (p *peer) Next(limit int64) (b message.Batch, acked func(message.Ack), has bool) {
+	p.mu.Lock()
+	due := p.due
+	p.due = nil
+	p.mu.Unlock()
+	b.Parts = make([]message.Part, 0, len(due))
+	sent := make([]sentPart, 0, len(due))
+	for ; len(due) > 0 && limit > 0; due = due[1:] {
+		f := due[0]
+		f.lead.mu.Lock()
+		if part, size, has := f.nextPart(limit); has {
+			b.Parts, sent, limit = append(b.Parts, part), append(sent, sentPart{f, f.sent}), limit-size
+		}
+		f.lead.mu.Unlock()
+	}
+	if len(due) > 0 {
+		p.mu.Lock()
+		p.due = append(due, p.due...)
+		p.mu.Unlock()
+	}
+	if p.isOwedNews() {
+		b.Saved = p.host.disk.saved.Load()
+		p.told.Store(b.Saved)
+	}
+	if len(sent) == 0 {
+		return b, nil, b.Saved > 0
+	}
+	return b, func(ack message.Ack) { p.heedAck(sent, ack) }, true
+}
+
+// isOwedNews reports whether this member's disk has saved something that the peer may wait for.
+func (p *peer) isOwedNews() bool {
+	told := p.told.Load()
+	return told < p.owed.Load() && told < p.host.disk.saved.Load() && p.IsExtended()
+}
+
+// Interrupted implements [link.Source].
+func (p *peer) Interrupted() { p.told.Store(0) }
+
+func (p *peer) heedAck(sent []sentPart, ack message.Ack) {
+	for i, part := range sent {
+		f, verdict := part.follower, message.Differs
+		if len(ack.Verdicts) == len(sent) {
+			verdict = ack.Verdicts[i]
+		}
+		f.lead.mu.Lock()
+		if verdict == message.Accepted && f.card.Disk != 0 {
+			p.disk.expect(&f.disk, ack.Ticket, part.at)
+		}
+		f.heed(verdict, part.at)
+		f.lead.mu.Unlock()
+	}
+}

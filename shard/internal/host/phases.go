@@ -1,0 +1,257 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/shard/internal/call"
+	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
+)
+
+const (
+	// heirPatience is how long Close waits for an unreachable member if no other can take the keys. A false suspicion is refuted sooner.
+	heirPatience = 5 * time.Second
+	// closeTimeout leaves time for the shutdown of the node within the 30 s that Kubernetes allows.
+	closeTimeout = 20 * time.Second
+	// FarewellTimeout bounds the wait for writes in progress, and for peers to hear that the map is closed. They also
+	// learn it from the metadata.
+	FarewellTimeout = time.Second
+)
+
+// ErrLastCopy is the error of that name in package shard.
+var ErrLastCopy = errors.New("no other member has taken the keys over")
+
+// life is how far a run has come.
+type life struct {
+	settled  chan struct{} // closed when the member has first settled
+	closing  atomic.Bool
+	closed   chan struct{} // closed when closeErr is set
+	closeErr error
+
+	stopped     chan struct{} // closed when the run has ended, and errLastSave is set
+	errLastSave error
+}
+
+func (l *life) init() {
+	l.settled, l.closed, l.stopped = make(chan struct{}), make(chan struct{}), make(chan struct{})
+}
+
+var (
+	isEstablished = place.Between(place.Copying, place.Leaving)
+	isHeir        = place.Between(place.Greeting, place.Serving)
+)
+
+// join takes the member through the phases up to serving, unless Close overtakes it.
+func (h *Host) join() {
+	if h.doubts.awaitCluster() != nil {
+		return
+	}
+	if !h.view.Load().Any(isEstablished) { // all may have stopped, and the others then bring their own shards
+		h.roster.Await(h.ledger.resting())
+	}
+	h.ledger.readFacts()
+	h.doubts.review()
+	h.enter(place.Greeting, nil)
+	established := false
+	h.await(h.ctx, func(v *view) bool {
+		established = v.Any(isEstablished)
+		return v.AllTold()
+	})
+	if !established {
+		h.roster.GreetStrangers()
+		h.await(h.ctx, (*view).AllTold)
+	}
+	h.enter(place.Copying, nil)
+	h.await(h.ctx, func(v *view) bool { return !v.Any(place.Phase.Serves) || h.isPlaced(v) })
+	h.enter(place.Serving, nil)
+	if h.await(h.ctx, func(v *view) bool { return v.Self.Phase == place.Serving && v.AllTold() && h.isPlaced(v) }) {
+		h.ledger.review()
+		close(h.settled)
+	}
+}
+
+// isPlaced reports whether all shards are where a view puts them.
+func (h *Host) isPlaced(v *view) bool {
+	return h.allShards(func(s *shard) bool { return s.view.Layout == v.Layout && s.isPlaced() })
+}
+
+// enter moves the member on to a phase, unless it is there or further already. amend, unless it is nil, changes the card with it.
+func (h *Host) enter(next place.Phase, amend func(*place.Card)) {
+	hasEntered := h.roster.Amend(func(self *place.Card) bool {
+		if next <= self.Phase || (h.ctx.Err() != nil && next != place.Gone) {
+			return false
+		}
+		if self.Phase = next; amend != nil {
+			amend(self)
+		}
+		return true
+	})
+	if hasEntered {
+		h.roster.Publish()
+	}
+}
+
+// WaitSettled waits until the member has first had all that the reachable members could give it.
+func (h *Host) WaitSettled(ctx context.Context) error {
+	select {
+	case <-h.settled:
+	case <-h.ctx.Done():
+	case <-ctx.Done():
+	}
+	if h.ctx.Err() != nil {
+		return call.ErrClosed
+	}
+	select {
+	case <-h.settled:
+		return nil
+	default:
+	}
+	if reason := h.WaitsFor(); reason != nil {
+		return fmt.Errorf("%w: %w", reason, ctx.Err())
+	}
+	return fmt.Errorf("%d of %d shards are moving: %w", h.Stats().Moving, len(h.shards), ctx.Err())
+}
+
+// Close hands the member's shards over, and ends the run.
+func (h *Host) Close(ctx context.Context) error {
+	if h.closing.Swap(true) {
+		<-h.closed
+		return h.closeErr
+	}
+	return h.closeOnce(ctx)
+}
+
+// CloseForLeave closes the map because its node is about to leave. If the program is closing it already, the program gets
+// the result.
+func (h *Host) CloseForLeave(ctx context.Context) error {
+	limit := closeTimeout
+	if ctx.Err() != nil { // as in Close
+		ctx = context.WithoutCancel(ctx)
+	} else if deadline, has := ctx.Deadline(); has { // the goodbye needs the rest
+		limit = min(limit, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if !h.closing.Swap(true) {
+		err := h.closeOnce(ctx)
+		if err != nil { // a deferred Shutdown drops its error
+			h.log.Warn("the node leaves with keys that it could not hand over", "err", err)
+		}
+		return err
+	}
+	select {
+	case <-h.closed:
+	case <-ctx.Done():
+		h.Stop()
+	}
+	return nil
+}
+
+func (h *Host) closeOnce(ctx context.Context) error {
+	defer close(h.closed)
+	if ctx.Err() != nil { // it is that of a signal
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+		defer cancel()
+	}
+	cause := h.leave(ctx)
+	v := h.view.Load()
+	othersGoOn := v.Any(isHeir) || v.Missing > 0 || h.ctx.Err() != nil
+	hasJoined, keys := v.Self.Phase != place.Waiting, 0
+	isEmpty := h.allShards((*shard).isEmpty)
+	h.eachShard(func(s *shard) {
+		if !s.isReleased() && !s.isSaved() {
+			keys += s.copy.Len()
+		}
+	})
+	if hasJoined { // otherwise a card would tell others that the map exists
+		h.ledger.noteStop(v, isEmpty)
+		h.enter(place.Gone, func(self *place.Card) {
+			if isEmpty {
+				self.Disk = 0 // so that nobody waits for it
+			}
+		})
+		farewell, cancel := context.WithTimeout(ctx, FarewellTimeout)
+		defer cancel()
+		h.Calls.Drain(farewell)
+		h.await(farewell, (*view).AllTold)
+	}
+	h.Stop()
+	errDisk := h.errLastSave
+	h.eachShard(func(s *shard) {
+		s.resign()
+		s.copy, s.salvage, s.complete = replica.New(), nil, false
+		s.account()
+	})
+
+	isKept := h.disk != nil && errDisk == nil
+	switch {
+	case keys == 0, h.cfg.Cache, isKept && !othersGoOn:
+	case isKept:
+		h.closeErr = errors.Join(fmt.Errorf("close map %q with %d keys, which stay on the disk: %w", h.cfg.Name, keys, ErrLastCopy), cause)
+	default:
+		h.closeErr = errors.Join(fmt.Errorf("close map %q, and discard %d keys: %w", h.cfg.Name, keys, ErrLastCopy), cause, errDisk)
+	}
+	return h.closeErr
+}
+
+// leave returns when the owners have released all copies of this member, or when that cannot happen. The error says what has cut it short.
+func (h *Host) leave(ctx context.Context) error {
+	v := h.view.Load()
+	if v.Self.Phase == place.Waiting {
+		h.cancel() // so that it does not begin to join now
+		return nil
+	}
+	keeps := func(self *place.Card) {
+		self.Keeps = self.Disk != 0 && self.Health != place.Failed && !v.hasOldMember()
+	}
+	if v.Self.Phase == place.Serving { // otherwise draining would make it an owner
+		h.enter(place.Draining, keeps)
+		h.await(ctx, func(v *view) bool { return !v.Any(place.Phase.WillServe) || h.isPlaced(v) })
+	}
+	h.enter(place.Leaving, keeps)
+	h.awaitRelease(ctx)
+	if h.ctx.Err() != nil {
+		return hearsay.ErrClosed
+	}
+	return ctx.Err()
+}
+
+func (v *view) hasOldMember() bool {
+	for _, c := range v.Cards {
+		if c.Protocol == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// isReleased reports whether the owner and its followers have all that this member has of the shard.
+func (s *shard) isReleased() bool {
+	return s.isEmpty() || s.advice&^message.Unavailable == message.Discard
+}
+
+func (h *Host) awaitRelease(ctx context.Context) {
+	isOver := func(v *view) bool { // and no owner will send anything more
+		isFinal := func(s *shard) bool { return s.isEmpty() || (s.view.Layout == v.Layout && s.advice != message.AskAgain) }
+		return v.AllTold() && h.allShards(isFinal)
+	}
+	for {
+		done := false
+		if !h.await(ctx, func(v *view) bool { done = isOver(v); return done || !v.Any(isHeir) }) || done {
+			return
+		}
+		patience, cancel := context.WithTimeout(ctx, heirPatience)
+		h.await(patience, func(v *view) bool { done = !v.Any(isHeir); return !done || v.Missing == 0 })
+		cancel()
+		if done {
+			return
+		}
+	}
+}

@@ -1,0 +1,131 @@
+package link
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
+	"github.com/hearsay-gossip/hearsay/typed"
+)
+
+// RequestTimeout only has to end requests that hang. Those to a member that fails end when it is suspected.
+const RequestTimeout = time.Minute
+
+// errRunOver answers a request for a run that has ended. Members recognize it by its text.
+var errRunOver = errors.New("the map was closed")
+
+// Letter is a kind of request whose body and answer are JSON.
+type Letter[In, Out any] struct {
+	Name    string
+	Limit   int           // of the letters that a member answers at once; 0 means that of package typed
+	Timeout time.Duration // 0 means RequestTimeout
+}
+
+// envelope has the sender's card, so that the receiver judges a letter by the same facts.
+type envelope[T any] struct {
+	To   uint64 // 0 for a member whose run is unknown
+	From place.Card
+	Body T
+}
+
+// Handle answers the letters of this kind.
+func (l Letter[In, Out]) Handle(e *Endpoint, f func(ctx context.Context, from place.Card, body In) (Out, error)) {
+	e.handle(l.Name, l.Limit, func(ctx context.Context, payload []byte) ([]byte, error) {
+		from, body, err := open[In](e, payload)
+		if err != nil {
+			return nil, err
+		}
+		answer, err := f(ctx, from, body)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(answer)
+	})
+}
+
+func open[T any](e *Endpoint, payload []byte) (from place.Card, body T, err error) {
+	var letter envelope[T]
+	if err := json.Unmarshal(payload, &letter); err != nil {
+		return from, body, err
+	}
+	if !e.isRun(letter.To) {
+		return from, body, errRunOver
+	}
+	e.roster.Learn(letter.From)
+	return letter.From, letter.Body, nil
+}
+
+func enclose[T any](e *Endpoint, to uint64, body T) []byte {
+	payload, _ := json.Marshal(envelope[T]{to, e.roster.Self(), body}) // all letters encode
+	return payload
+}
+
+// Send sends a letter to a peer, and returns the answer.
+func (l Letter[In, Out]) Send(ctx context.Context, p *Peer, body In) (answer Out, err error) {
+	timeout := l.Timeout
+	if timeout == 0 {
+		timeout = RequestTimeout
+	}
+	text, err := p.ask(ctx, l.Name, enclose(p.endpoint, p.Run, body), timeout)
+	if err == nil {
+		err = json.Unmarshal(text, &answer)
+	}
+	return answer, err
+}
+
+// SendToStranger sends a letter to a member of the cluster that may not have the map open.
+func (l Letter[In, Out]) SendToStranger(ctx context.Context, e *Endpoint, to member.NodeID, body In) (answer Out, err error) {
+	text, err := e.method(l.Name, 0).Call(ctx, e.node, to, enclose(e, 0, body))
+	if err == nil {
+		err = json.Unmarshal(text, &answer)
+	}
+	return answer, err
+}
+
+// verbatim passes bytes as they are.
+type verbatim struct{}
+
+func (verbatim) Encode(b []byte) ([]byte, error) { return b, nil }
+func (verbatim) Decode(b []byte) ([]byte, error) { return b, nil }
+
+func (e *Endpoint) method(name string, limit int) typed.Method[[]byte, []byte] {
+	return typed.Method[[]byte, []byte]{
+		Topic: e.topic + "/" + name, Errors: []error{errRunOver}, Limit: limit, InCodec: verbatim{}, OutCodec: verbatim{},
+	}
+}
+
+// handle answers the requests of a topic. Their senders retry elsewhere, so a node that leaves does not owe them the answers.
+func (e *Endpoint) handle(name string, limit int, f func(context.Context, []byte) ([]byte, error)) {
+	e.method(name, limit).Handle(door.WithoutDebt(e.ctx), e.node, f)
+}
+
+// ask makes a request of the node. It gives up as soon as the peer is no longer reachable, or has been reunited with this member.
+func (p *Peer) ask(ctx context.Context, name string, payload []byte, timeout time.Duration) ([]byte, error) {
+	e := p.endpoint
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	defer context.AfterFunc(p.requests.Load().ctx, cancel)()
+	answer, err := e.method(name, 0).Call(ctx, e.node, p.ID, payload)
+	switch {
+	case IsAny(err, errRunOver, hearsay.ErrNoHandler): // a run has its handlers before anybody knows of it
+		e.roster.NoteClosed(p)
+	case err != nil && !errors.Is(err, context.Canceled):
+		e.NoteObstacle(p, err)
+	}
+	return answer, err
+}
+
+// IsAny reports whether an error wraps any of some others.
+func IsAny(err error, targets ...error) bool {
+	for _, target := range targets {
+		if errors.Is(err, target) {
+			return true
+		}
+	}
+	return false
+}

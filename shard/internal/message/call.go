@@ -1,0 +1,243 @@
+// Package message has what the members of a map say to each other.
+//
+// Calls and changes have a binary encoding, because they make up nearly all traffic. Each has a basic form, which release 0.11
+// speaks, and an extended one with further fields. A member of 0.11 would execute an unknown operation as a Put, so it must
+// never get the extended form. The other messages are JSON, of which a member ignores the fields that it does not know.
+package message
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/shard/internal/field"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
+)
+
+const (
+	// KeyMax and ValueMax are the sizes of the largest key and value.
+	KeyMax, ValueMax = 1024, 256 << 10
+	// CallTimeout is how long a call retries. Receipts must outlast it.
+	CallTimeout = time.Minute
+	// TurnLimit is how long a member may keep other writers of a key waiting.
+	TurnLimit = time.Second
+	// AnswerMax is the size of the largest response that fits into an answer of the node.
+	AnswerMax = 1000 << 10
+)
+
+// Now returns the time as messages and records have it, in Unix microseconds.
+func Now() uint64 { return Micros(time.Now()) }
+
+// Micros converts a time. It never returns 0, which stands for never.
+func Micros(t time.Time) uint64 { return uint64(max(t.UnixMicro(), 1)) }
+
+// Term is one attempt of a run to own a shard.
+type Term struct{ N, Run uint64 }
+
+// Before orders terms.
+func (t Term) Before(other Term) bool {
+	return cmp.Or(cmp.Compare(t.N, other.N), cmp.Compare(t.Run, other.Run)) < 0
+}
+
+// Expiry says when a value that is being written expires. The zero value leaves that to the options of the key's owner.
+type Expiry uint64
+
+// After returns the expiry for a TTL, which counts by the owner's clock. A TTL of 0 gives the zero value.
+func After(ttl time.Duration) Expiry {
+	if ttl <= 0 {
+		return 0
+	}
+	return Expiry(max(ttl.Microseconds(), 1)) << 1
+}
+
+// At returns the expiry for a time; 0 means never.
+func At(micros uint64) Expiry { return Expiry(micros<<1 | 1) }
+
+// From returns when a value expires that is written now, or 0.
+func (e Expiry) From(now uint64) uint64 {
+	if e == 0 || e&1 == 1 {
+		return uint64(e >> 1)
+	}
+	return now + uint64(e>>1)
+}
+
+// Op is the kind of a call.
+type Op uint8
+
+// The operations. Their numbers are part of the protocol, and those after Withdraw need the extended form.
+const (
+	Get Op = iota
+	Put
+	Swap // a put or a deletion, if the key still has the given version
+	Delete
+	Withdraw // changes no key, but leaves the receipt of a withdrawn swap
+	Turn     // a read of a state that may not last, after which other writers wait for the caller's Swap or Check
+	Check    // a swap that writes nothing
+	Run      // runs the operation Name with the argument Value
+	Watch    // a read that waits until the key has another version; the Lane names the watch
+	List     // the next items of a shard whose keys begin with Name; Version is the last key of the page before
+	Count    // the number of keys in a shard
+	Fill     // the result of a load that the owner has left to the caller
+	ops
+)
+
+// Writes reports whether a call of this kind may change its shard, and so needs a lane.
+func (op Op) Writes() bool { return (Put <= op && op <= Withdraw) || op == Run }
+
+// Flags qualify a request.
+type Flags uint8
+
+// The flags.
+const (
+	Removes Flags = 1 << iota // a Swap deletes the key, and a Fill has found none
+	Loads                     // a Get loads a missing key
+	CanLoad                   // the caller does that if the owner cannot
+	Fails                     // the Value of a Fill is the text of an error
+)
+
+// Request is a call of the map, as the owner gets it.
+type Request struct {
+	Lane, Seq    uint64 // of a write
+	Op           Op
+	Key, Version string
+	// Value is only lent to whoever gets the request; see [Request.Keep].
+	Value    []byte
+	Promised Term // by the caller, which may know of a later owner
+
+	// The following fields are only in the extended form.
+
+	Shard  int
+	Flags  Flags
+	Expiry Expiry
+	Name   string
+	Token  uint64 // names a turn or a load
+	// Follower is the caller's run, if it follows the shard in the promised term. Its copy may then count as the second one.
+	Follower uint64
+	// Seen is the newest state of the shard that the caller knows. It is set if the call may delete the key.
+	Seen replica.Vector
+
+	// IsBasic is set for a request that has come in the basic form. It does not travel.
+	IsBasic bool
+}
+
+// Keep returns a copy of a request that stays valid.
+func (q *Request) Keep() *Request {
+	kept := *q
+	kept.Value = slices.Clone(q.Value)
+	return &kept
+}
+
+// NeedsExtension reports whether the basic form would change the meaning of the request.
+func (q *Request) NeedsExtension() bool {
+	return q.Op > Withdraw || (q.Op != Get && q.Expiry != 0) || q.Flags&Removes != 0
+}
+
+// Size is about the length of the encoded request.
+func (q *Request) Size() int { return len(q.Key) + len(q.Version) + len(q.Value) + len(q.Name) + 64 }
+
+// AppendTo encodes a request.
+func (q *Request) AppendTo(b []byte, extended bool) []byte {
+	b = field.AppendNumbers(field.AppendID(b, q.Lane), q.Seq, uint64(q.Op))
+	b = field.AppendText(field.AppendText(field.AppendText(b, q.Key), q.Version), q.Value)
+	b = field.AppendNumbers(field.AppendID(b, q.Promised.Run), q.Promised.N)
+	if !extended {
+		return b
+	}
+	b = field.AppendText(field.AppendNumbers(b, uint64(q.Shard), uint64(q.Flags), uint64(q.Expiry), q.Token, q.Follower), q.Name)
+	b = field.AppendNumbers(b, uint64(len(q.Seen)))
+	for writer, n := range q.Seen {
+		b = field.AppendNumbers(field.AppendID(b, writer), n)
+	}
+	return b
+}
+
+// ReadRequest decodes a request.
+func ReadRequest(in *field.Bytes, extended bool) Request {
+	q := Request{Lane: in.ID(), Seq: in.Number(), Op: Op(in.Number()), Key: string(in.Text()), Version: string(in.Text()), Value: in.Text()}
+	q.Promised, q.IsBasic = Term{Run: in.ID(), N: in.Number()}, !extended
+	if q.Op >= ops || (q.IsBasic && q.NeedsExtension()) {
+		in.Fail()
+	}
+	if !extended {
+		return q
+	}
+	q.Shard, q.Flags, q.Expiry = in.Index(), Flags(in.Number()), Expiry(in.Number())
+	q.Token, q.Follower, q.Name = in.Number(), in.Number(), string(in.Text())
+	for n := in.Number(); n > 0 && in.Err == nil; n-- {
+		if q.Seen == nil {
+			q.Seen = replica.Vector{}
+		}
+		writer := in.ID()
+		q.Seen[writer] = in.Number()
+	}
+	return q
+}
+
+// Status is the outcome of a request.
+type Status uint8
+
+// The statuses. Their numbers are part of the protocol, and release 0.11 knows those up to Unmergeable. Where one has a reason, that
+// is the response's Value.
+const (
+	OK          Status = iota
+	Moved              // the member does not serve the shard, and has done nothing
+	Interrupted        // the member may have executed the request, and cannot say whether the result will last
+	Conflict
+	Incomplete // with the names of the awaited members, if there are any
+	Full       // with the name of the member
+	TooLarge
+	Unmergeable // with a reason
+	Unmerged    // the owner has no Merge, and the Value is the record
+	NoDisk      // the write is in effect, but too few disks work
+	Outdated    // the owner lacks a state that the caller has seen, so it deletes nothing
+	NoOperation
+	Failed     // an operation or a load has failed, with a reason
+	ResultLost // an operation has taken effect, and its receipt has no result
+	LoadIt     // the caller is to load the key; the Version is the token for its Fill
+	TooOld     // the owner is of release 0.11; it does not travel
+)
+
+// Response answers a request. A read of an existing key sets Version and Value.
+type Response struct {
+	Status         Status
+	Version, Value string
+
+	// The following fields are only in the extended form.
+
+	Expires uint64
+	Dot     replica.Dot // the change on which the response rests, if there is one
+	// Awaits is set if the response is valid only once the caller's own copy has the Dot.
+	Awaits bool
+	// Forgets is set if the owner lacks the state that the caller has seen, and whoever had it is given up.
+	Forgets bool
+}
+
+// Reply takes the response to a request, once. It must not block, since it may be called under the lock of a shard.
+type Reply func(Response)
+
+// AppendTo encodes a response.
+func (r *Response) AppendTo(b []byte, extended bool) []byte {
+	b = field.AppendText(field.AppendText(field.AppendNumbers(b, uint64(r.Status)), r.Version), r.Value)
+	if !extended {
+		return b
+	}
+	return field.AppendNumbers(field.AppendID(b, r.Dot.Writer), r.Dot.N, r.Expires, bit(r.Awaits)|bit(r.Forgets)<<1)
+}
+
+func bit(is bool) uint64 {
+	if is {
+		return 1
+	}
+	return 0
+}
+
+// ReadResponse decodes a response.
+func ReadResponse(in *field.Bytes, extended bool) Response {
+	r := Response{Status: Status(in.Number()), Version: string(in.Text()), Value: string(in.Text())}
+	if extended {
+		r.Dot, r.Expires = replica.Dot{Writer: in.ID(), N: in.Number()}, in.Number()
+		flags := in.Number()
+		r.Awaits, r.Forgets = flags&1 != 0, flags&2 != 0
+	}
+	return r
+}

@@ -1,0 +1,80 @@
+package message
+
+import (
+	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
+)
+
+// Bytes is the size at which a request of the node takes no further calls, changes or vectors. The node lets messages of
+// up to 32 KiB pass larger ones.
+const Bytes = 24 << 10
+
+// Claim asks a member to accept the sender as the owner of a shard.
+type Claim struct {
+	Shard int
+	Term  Term
+}
+
+// Promises answer claims, in their order.
+type Promises struct {
+	Shards   []Promise
+	Bereaved bool         // the member knows that the map may have had keys
+	Disk     uint64       `json:",omitzero"`
+	Holders  holders.List `json:",omitempty"`
+}
+
+// Promise answers one claim. If the claim is refused, only Term is set.
+type Promise struct {
+	Granted  bool           `json:",omitzero"`
+	Term     Term           `json:",omitzero"` // the promised term, if it is later than that of the claim
+	Seen     replica.Vector `json:",omitempty"`
+	Complete bool           `json:",omitzero"`
+	Pen      replica.Dot    `json:",omitzero"`
+	// Saved is set for a copy that was complete in an earlier run. Next is that of a [holders.Copy].
+	Saved bool     `json:",omitzero"`
+	Next  []uint64 `json:",omitempty"`
+}
+
+// Offer proposes that a member follows a shard.
+type Offer struct {
+	Claim
+	Seen     replica.Vector `json:",omitempty"`
+	Complete bool           `json:",omitzero"`
+}
+
+// Size estimates the length of the JSON.
+func (o Offer) Size() int { return 100 + 32*len(o.Seen) }
+
+// Copied answers the request to fetch a snapshot.
+type Copied struct {
+	Verdict Verdict
+	Seen    replica.Vector
+}
+
+// Fetch asks for a member's copy of a shard, as long as that member keeps a term.
+type Fetch struct {
+	Claim
+	replica.Query
+}
+
+// Report tells the owner of some shards what the sender has of them.
+type Report struct {
+	Layout   uint64 // the sum
+	Holdings []Holding
+}
+
+// Holding is a member's promised term for a shard, and the state of its copy.
+type Holding = Offer
+
+// Advice answers one holding.
+type Advice = byte
+
+// The kinds of advice.
+const (
+	AskAgain Advice = iota // the shard is still moving
+	Keep                   // the member is a follower and all followers are current, or else the owner waits for other members
+	Discard                // the member is no follower, and all followers have what it has
+
+	// Unavailable is added to Keep or Discard if the owner has no complete copy. Release 0.11 does not know it.
+	Unavailable Advice = 0x80
+)

@@ -1,0 +1,83 @@
+package place
+
+import (
+	"cmp"
+
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// Phase is how far a run has come. It only increases.
+type Phase uint8
+
+// The phases. Their numbers are part of the protocol.
+const (
+	Waiting  Phase = iota // for the node to know its cluster; unknown to the others
+	Greeting              // makes itself known, and has no data but that on its disk
+	Copying               // follows the shards that it will have
+	Serving               // owns and follows shards
+	Draining              // still serves, while its successors copy its shards
+	Leaving               // keeps its copies until the owners release them
+	Gone
+)
+
+// Serves reports whether a member in this phase owns shards.
+func (p Phase) Serves() bool { return p == Serving || p == Draining }
+
+// WillServe reports whether a member in this phase owns shards when all have finished copying and draining.
+func (p Phase) WillServe() bool { return p == Copying || p == Serving }
+
+// Health is the state of a member's disk.
+type Health uint8
+
+// The states of a disk.
+const (
+	Working Health = iota
+	Slow           // other disks should count in its place
+	Failed         // nobody should wait for it
+)
+
+// Protocol is the version of the messages between members. The cards of release 0.11 have none.
+const Protocol = 1
+
+// Card is what a member says about its run, which lasts from Open to Close. It travels as JSON.
+type Card struct {
+	ID       member.NodeID
+	Epoch    uint64 // of the node
+	Opening  uint64 // counts the runs within the epoch
+	Run      uint64 // random
+	Zone     string
+	Phase    Phase
+	Full     bool
+	Revision uint64 // counts the changes of the card
+
+	// A member of 0.11 drops the following fields when it passes a card on.
+
+	Protocol int    `json:",omitzero"`
+	MaxBytes int64  `json:",omitzero"`
+	Cache    bool   `json:",omitzero"`
+	Disk     uint64 `json:",omitzero"` // identifies the member's files; 0 if it has none
+	Health   Health `json:",omitzero"`
+	// Keeps is set by a member that stops, and leaves its copies on its disk.
+	Keeps bool `json:",omitzero"`
+	// Awaits are the members that have stopped with their copies, and whose places this member keeps free.
+	Awaits []Resting `json:",omitempty"`
+	// Unsure is set while the member's node may lack a part of its cluster. No shard then starts empty.
+	Unsure bool `json:",omitzero"`
+	// GivenUp counts how often the member has ceased to wait for others. Owners then claim their incomplete shards again.
+	GivenUp uint64 `json:",omitzero"`
+}
+
+// Resting is a member that is expected back with its copies.
+type Resting struct {
+	ID   member.NodeID
+	Zone string `json:",omitzero"`
+}
+
+// Compare orders the cards of one member by their age.
+func (c Card) Compare(other Card) int {
+	return cmp.Or(cmp.Compare(c.Epoch, other.Epoch), cmp.Compare(c.Opening, other.Opening),
+		cmp.Compare(c.Phase, other.Phase), cmp.Compare(c.Revision, other.Revision))
+}
+
+// Holder returns the number by which a copy on a disk refers to the member. That of a member without a disk ends with its run.
+func (c Card) Holder() uint64 { return cmp.Or(c.Disk, c.Run) }

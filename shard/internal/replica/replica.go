@@ -1,0 +1,186 @@
+// Package replica is a member's copy of one shard: an observed-remove map without tombstones.
+//
+// Every change of a shard has a [Dot]. A value carries the dot that wrote it, and the copy has a [Vector] of all dots that it
+// has seen. Joining two copies keeps a value unless the other copy has seen its dot and no longer has it. Copies with equal
+// vectors are equal.
+//
+// The package has no locks, clocks or I/O of its own.
+//
+// Source: Bieniusa et al., An optimized conflict-free replicated set, 2012.
+package replica
+
+import (
+	"maps"
+
+	"github.com/hearsay-gossip/hearsay/shard/internal/field"
+)
+
+// Receipt records the last write of a lane that a shard has applied. A lane numbers writes that follow one another, so
+// one receipt for each lane is enough to recognize any retry.
+type Receipt struct {
+	Dot
+	Seq, Written uint64
+	Result       string // of an operation; empty for other writes, and after a way through a member of 0.11
+}
+
+// Withdrawn is set in the Seq of a receipt whose caller has given the write up. A join drops the value of that write.
+const Withdrawn = 1 << 63
+
+// Change replaces the record of one key.
+type Change struct {
+	Receipt
+	Item Item
+	Lane uint64 // 0 if no caller will retry it, as for an expiry; the receipt is then not kept
+}
+
+// Size is about the length of the encoded change.
+func (c Change) Size() int64 { return int64(len(c.Item) + len(c.Result) + 48) }
+
+// AppendTo encodes a change. Release 0.11 knows no results.
+func (c Change) AppendTo(b []byte, withResult bool) []byte {
+	b = field.AppendNumbers(field.AppendID(field.AppendID(b, c.Writer), c.Lane), c.N, c.Seq, c.Written)
+	b = append(b, c.Item...)
+	if withResult {
+		b = field.AppendText(b, c.Result)
+	}
+	return b
+}
+
+// ReadChange decodes a change into memory of its own.
+func ReadChange(in *field.Bytes, withResult bool) (c Change) {
+	c.Writer, c.Lane = in.ID(), in.ID()
+	c.N, c.Seq, c.Written = in.Number(), in.Number(), in.Number()
+	c.Item = ReadItem(in)
+	if withResult {
+		c.Result = string(in.Text())
+	}
+	return c
+}
+
+// Replica is a copy of one shard. Every dot in its records is in Seen.
+type Replica struct {
+	Seen        Vector
+	table       table
+	receipts    map[uint64]Receipt // by lane
+	resultBytes int64
+}
+
+// New returns a copy that has seen nothing.
+func New() *Replica { return &Replica{Seen: Vector{}, receipts: map[uint64]Receipt{}} }
+
+// Clone returns a copy that shares only the items, which never change.
+func (r *Replica) Clone() *Replica {
+	return &Replica{maps.Clone(r.Seen), r.table.clone(), maps.Clone(r.receipts), r.resultBytes}
+}
+
+// Head returns a copy without the items.
+func (r *Replica) Head() *Replica {
+	return &Replica{Seen: maps.Clone(r.Seen), receipts: maps.Clone(r.receipts), resultBytes: r.resultBytes}
+}
+
+// SetHead takes over the vector and the receipts of another copy.
+func (r *Replica) SetHead(head *Replica) {
+	r.Seen, r.receipts, r.resultBytes = head.Seen, head.receipts, head.resultBytes
+}
+
+// Len returns the number of keys, including expired ones that have not been deleted yet.
+func (r *Replica) Len() int { return len(r.table.entries) }
+
+// Bytes returns the memory that the keys, their values and the results of operations take.
+func (r *Replica) Bytes() int64 { return r.table.bytes() + r.resultBytes }
+
+// Get returns the record of a key.
+func (r *Replica) Get(key string) Record {
+	if e := r.table.find(key); e != nil {
+		return e.item.Record()
+	}
+	return ""
+}
+
+// Items yields all items, in no particular order. The loop may replace or remove the item that it has got.
+func (r *Replica) Items(yield func(Item) bool) {
+	for i := r.Len() - 1; i >= 0 && yield(r.table.entries[i].item); i-- {
+	}
+}
+
+// Apply makes the next change of a writer.
+func (r *Replica) Apply(c Change) {
+	r.Seen[c.Writer] = c.N
+	r.table.set(c.Item)
+	if c.Lane != 0 {
+		r.setReceipt(c.Lane, c.Receipt)
+	}
+}
+
+// Set replaces an item, and leaves the vector to the caller.
+func (r *Replica) Set(item Item) { r.table.set(item) }
+
+// Expired returns a key of which a version has expired.
+func (r *Replica) Expired(now uint64) (key string, found bool) {
+	if len(r.table.deadlines) == 0 || r.table.deadlines[0].at > now {
+		return "", false
+	}
+	return r.table.entries[r.table.deadlines[0].entry].item.Key(), true
+}
+
+// Use notes how much a key is worth keeping, unless it has a higher rank already. Only this copy knows the rank.
+func (r *Replica) Use(key string, rank uint64) {
+	if e := r.table.find(key); e != nil {
+		e.used = max(e.used, rank)
+	}
+}
+
+// Sample returns the key that a random number selects, and its rank. The copy must not be empty.
+func (r *Replica) Sample(random uint) (key string, rank uint64) {
+	e := &r.table.entries[random%uint(r.Len())]
+	return e.item.Key(), e.used
+}
+
+// Receipt returns the last receipt of a lane, or zero.
+func (r *Replica) Receipt(lane uint64) Receipt { return r.receipts[lane] }
+
+// Receipts returns the number of receipts.
+func (r *Replica) Receipts() int { return len(r.receipts) }
+
+func (r *Replica) setReceipt(lane uint64, to Receipt) {
+	if r.resultBytes > 0 || to.Result != "" {
+		r.resultBytes += int64(len(to.Result) - len(r.receipts[lane].Result))
+	}
+	r.receipts[lane] = to
+}
+
+// DropReceipts removes the receipts of the writes before a time.
+func (r *Replica) DropReceipts(before uint64) {
+	for lane, old := range r.receipts {
+		if old.Written < before {
+			r.resultBytes -= int64(len(old.Result))
+			delete(r.receipts, lane)
+		}
+	}
+}
+
+// HasReplaced reports whether this copy has seen all versions of a [Record.Tag], and a key's record has none of them.
+func (r *Replica) HasReplaced(tag string, now Record) bool {
+	for in := (field.Reader[string]{Rest: tag}); in.More(); {
+		if d := (Dot{in.ID(), in.Number()}); !r.Seen.Has(d) || now.has(d) {
+			return false
+		}
+	}
+	return true
+}
+
+// Changes yields the items that turn an earlier copy into this one. Those of removed keys have no record.
+func (r *Replica) Changes(earlier *Replica) func(yield func(Item) bool) {
+	return func(yield func(Item) bool) {
+		for item := range earlier.Items {
+			if key := item.Key(); r.Get(key) == "" && !yield(ItemOf(key, "")) {
+				return
+			}
+		}
+		for item := range r.Items {
+			if key, record := item.Split(); earlier.Get(key) != record && !yield(item) {
+				return
+			}
+		}
+	}
+}

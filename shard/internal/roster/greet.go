@@ -1,0 +1,151 @@
+package roster
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/shard/internal/link"
+	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
+)
+
+const (
+	// strangerTimeout is longer than a node that has just started lets a request wait for a handler.
+	strangerTimeout = 5 * time.Second
+	strangersAtOnce = 64
+)
+
+// Peer is another member, for as long as it is reachable without a break.
+type Peer struct {
+	*link.Peer
+	ours   reunion // what greetings tell it
+	theirs reunion // what it has last told; guarded by the roster's mu
+	told   atomic.Pointer[place.Card]
+	wake   chan struct{} // signals that this member's card may have changed
+}
+
+// reunion is a random number for a member's return after the sender of a greeting had doubted it, or else 0. A node drops its answers to
+// a member that it takes for dead. That member may have noticed nothing, and would wait for them until its requests time out.
+type reunion uint64
+
+// A greeting is answered with the cards of all reachable members, beginning with the receiver's own. Of two members that greet a
+// third, the later thus learns of the earlier. News of a card that stays in its phase needs no such answer.
+var (
+	greeting = link.Letter[reunion, []place.Card]{Name: "greet"}
+	news     = link.Letter[struct{}, struct{}]{Name: "news"}
+)
+
+// Told returns the last card of this member that the peer has got. It is zero before the first greeting.
+func (p *Peer) Told() place.Card { return *p.told.Load() }
+
+// AllTold reports whether all peers know this member's phase.
+func (v *View) AllTold() bool {
+	for _, p := range v.Peers {
+		if p.Told().Phase != v.Self.Phase {
+			return false
+		}
+	}
+	return true
+}
+
+// newPeer begins to talk to a member. The caller holds mu.
+func (r *Roster) newPeer(c place.Card) *Peer {
+	p := &Peer{Peer: r.Endpoint.Add(c.ID, c.Run), wake: make(chan struct{}, 1)}
+	p.told.Store(new(place.Card))
+	if r.doubted[c.ID] == c.Run {
+		p.ours = reunion(RandomID())
+	}
+	delete(r.doubted, c.ID)
+	go r.keepTelling(p)
+	return p
+}
+
+// keepTelling sends a peer this member's card whenever that changes.
+func (r *Roster) keepTelling(p *Peer) {
+	ctx := p.Context()
+	var pause pace.Backoff
+	for ctx.Err() == nil {
+		if !r.tell(p) {
+			pause.Wait(ctx, nil)
+			continue
+		}
+		pause = 0
+		select {
+		case <-p.wake:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// tell sends a peer this member's card if the peer lacks it, and reports whether the peer now has it.
+func (r *Roster) tell(p *Peer) bool {
+	self, told := r.Self(), p.Told()
+	if self.Phase == place.Waiting || told.Revision == self.Revision {
+		return true
+	}
+	if told.Phase == self.Phase && p.IsExtended() {
+		_, err := news.Send(p.Context(), p.Peer, struct{}{})
+		if err == nil {
+			p.told.Store(&self)
+		}
+		return err == nil
+	}
+	cards, err := greeting.Send(p.Context(), p.Peer, p.ours)
+	if err != nil {
+		return false
+	}
+	r.learnAnswer(cards)
+	r.change(func() { p.told.Store(&self) })
+	return true
+}
+
+func (r *Roster) learnAnswer(cards []place.Card) {
+	if len(cards) > 0 {
+		r.learn(cards[:1], cards[1:])
+	}
+}
+
+// AnswerGreetings makes the member known to those that ask.
+func (r *Roster) AnswerGreetings() {
+	news.Handle(r.Endpoint, func(context.Context, place.Card, struct{}) (struct{}, error) { return struct{}{}, nil })
+	greeting.Handle(r.Endpoint, func(_ context.Context, from place.Card, theirs reunion) ([]place.Card, error) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if p := r.peers[from.Run]; p != nil && theirs != 0 && theirs != p.theirs {
+			p.theirs = theirs
+			p.Reunite()
+		}
+		cards := []place.Card{r.self}
+		for _, p := range r.peers {
+			cards = append(cards, r.cards[p.ID].Card)
+		}
+		return cards, nil
+	})
+}
+
+// GreetStrangers asks all live members of the cluster whether they have the map open, since their metadata may not have arrived yet.
+func (r *Roster) GreetStrangers() {
+	members := r.node.AvailableMembers()
+	_ = pace.Each(r.ctx, len(members), strangersAtOnce, func(_ context.Context, i int) error { // it returns only errors of this function
+		r.greetStranger(members[i])
+		return nil
+	})
+}
+
+// greetStranger tries for as long as the member is alive.
+func (r *Roster) greetStranger(m hearsay.Member) {
+	var pause pace.Backoff
+	for listed := !m.Self; listed && m.State == member.Alive && r.ctx.Err() == nil; m, listed = r.node.LookupID(m.ID) {
+		ctx, cancel := context.WithTimeout(r.ctx, strangerTimeout)
+		cards, err := greeting.SendToStranger(ctx, r.Endpoint, m.ID, 0)
+		cancel()
+		if err == nil || link.IsAny(err, hearsay.ErrNoHandler, hearsay.ErrHandlerFailed, hearsay.ErrRefused) {
+			r.learnAnswer(cards)
+			return
+		}
+		pause.Wait(r.ctx, nil)
+	}
+}

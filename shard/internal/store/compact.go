@@ -1,0 +1,88 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
+)
+
+const (
+	// compactSlack is by how much the files may exceed twice the data. Reading that much adds little to a start.
+	compactSlack = 16 << 20
+	// filesMax bounds the small files that restarts and failed writes leave.
+	filesMax = 256
+	// compactBytes is how much a compaction writes with one batch.
+	compactBytes = 4 << 20
+	// compactPause is how long a store waits after a compaction that has failed, since each attempt may fill the disk.
+	compactPause = time.Minute
+)
+
+// compaction is the part of a store that frees space.
+type compaction struct {
+	compacting sync.WaitGroup
+	isRunning  atomic.Bool
+	// The writer may use the following fields while no compaction runs.
+	isDue  bool
+	failed time.Time
+}
+
+// compactIfDue starts a compaction if the files have grown too large. Only the writer calls it.
+func (s *Store) compactIfDue() {
+	if s.isRunning.Load() || s.isClosing() || s.Saved() == 0 {
+		return
+	}
+	bytes, files := s.journal.Size()
+	data := s.member.Bytes()
+	isLarge := bytes > 2*data+compactSlack || files > filesMax+int(data>>20)
+	if !(isLarge || s.isDue) || time.Since(s.failed) < compactPause {
+		return
+	}
+	s.isRunning.Store(true)
+	rewrite := s.journal.Rewrite()
+	s.compacting.Go(func() {
+		defer s.isRunning.Store(false)
+		err := s.rewrite(rewrite)
+		if err != nil {
+			err = errors.Join(err, rewrite.Abort())
+		} else {
+			err = rewrite.Finish()
+		}
+		s.isDue = s.isDue && err != nil
+		if err != nil && !errors.Is(err, snapshot.ErrClosed) {
+			s.failed = time.Now()
+			s.member.Warn(fmt.Errorf("free space in %s: %w", s.cfg.Dir, err))
+		}
+	})
+}
+
+// rewrite writes the header and all copies. Each copy is that of another moment, and has the seq of its last entry until then.
+func (s *Store) rewrite(to *snapshot.Rewrite) error {
+	s.mu.Lock()
+	batch, bytes := []entry{{header: new(s.header)}}, int64(0)
+	s.mu.Unlock()
+	for shard := range s.cfg.Shards {
+		if s.isClosing() {
+			return snapshot.ErrClosed
+		}
+		s.member.Visit(shard, func(present *replica.Replica, n Note) {
+			e := entry{shard: shard, copy: &state{to: present.Clone(), note: n}}
+			s.mu.Lock()
+			e.seq = s.seqs[shard]
+			s.mu.Unlock()
+			batch, bytes = append(batch, e), bytes+present.Bytes()
+		})
+		if bytes < compactBytes && shard < s.cfg.Shards-1 {
+			continue
+		}
+		if err := to.Append(records(batch)); err != nil {
+			return err
+		}
+		batch, bytes = nil, 0
+	}
+	return nil
+}
