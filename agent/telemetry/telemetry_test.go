@@ -42,7 +42,10 @@ func numbers() hearsay.Stats {
 	}
 	s.Congestion = hearsay.CongestionStats{Overloaded: 801 * time.Second, Waited: 802 * time.Millisecond, Budget: 803, Spent: 804, Refused: 805, Fallbacks: 806}
 	s.Requests = hearsay.RequestStats{Answered: 961, HandlerFailed: 962, Busy: 963, NoHandler: 964, Gone: 965, TimedOut: 966, Canceled: 967, Other: 968}
-	s.Shards = []hearsay.ShardStats{{Name: "carts", Keys: 971, Bytes: 972, MaxBytes: 973, Moving: 974, Unavailable: 975, Lost: 976, Merges: 977}}
+	s.Shards = []hearsay.ShardStats{{
+		Name: "carts", Keys: 971, Bytes: 972, MaxBytes: 973, Moving: 974, Unavailable: 975, Lost: 976, Merges: 977,
+		InOneZone: 978, DiskBytes: 979, Evictions: 980,
+	}}
 	s.Shared = hearsay.SharedStats{Keys: 501, Bytes: 502, Divergences: 503, Missing: 504, Unspread: 505, InStep: 4500 * time.Millisecond}
 	for i := range s.Messages.Latency.Counts {
 		s.Messages.Latency.Counts[i] = uint64(i + 2)
