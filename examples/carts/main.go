@@ -1,5 +1,6 @@
-// Command carts keeps shopping carts in a sharded map. Any instance serves any cart, and the carts survive crashes and
-// rolling restarts. Its HTTP interface has no authentication. The README of the examples shows how to run it.
+// Command carts keeps shopping carts in a sharded map. Any instance serves any cart, and the carts survive crashes,
+// rolling restarts and a stop of all instances. Its HTTP interface has no authentication. The README of the examples shows
+// how to run it.
 package main
 
 import (
