@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"time"
 
@@ -16,14 +17,15 @@ var errMissing = errors.New("the key is missing")
 
 // startHearsay makes this process the first member, since a map is called by its members.
 func (c *cluster) startHearsay(ctx context.Context, program string) (store, error) {
-	for i := 1; i < member.Count; i++ {
-		if _, err := c.start(exec.Command(program, "-index", strconv.Itoa(i))); err != nil {
+	for i := 1; i < c.members; i++ {
+		cmd := exec.Command(program, "-index", strconv.Itoa(i), "-count", strconv.Itoa(c.members), "-data-dir", c.dataDir(i))
+		if _, err := c.start(cmd); err != nil {
 			return nil, err
 		}
 	}
 	forming, cancel := context.WithTimeout(ctx, formMax)
 	defer cancel()
-	n, m, err := member.Start(forming, 0)
+	n, m, err := member.Start(forming, 0, c.members, c.dataDir(0))
 	if err != nil {
 		return nil, c.explain(err)
 	}
@@ -37,6 +39,14 @@ func (c *cluster) startHearsay(ctx context.Context, program string) (store, erro
 		return nil, err
 	}
 	return sharded{m}, m.WaitSettled(forming)
+}
+
+// dataDir returns the data directory of a member, which is empty unless the cluster is durable.
+func (c *cluster) dataDir(index int) string {
+	if !c.durable {
+		return ""
+	}
+	return filepath.Join(c.dir, "n"+strconv.Itoa(index))
 }
 
 type sharded struct{ m *shard.Map[string] }

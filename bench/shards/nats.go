@@ -18,16 +18,16 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/hearsay-gossip/hearsay/bench/shards/member"
 	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
-// natsConfig takes the number of a server, its directory, and the file with the certificate and its key.
+// natsConfig takes the number of a server, its directory, and the file with the certificate and its key. The servers
+// learn of each other from the first three. The sync interval affects only what they store in files.
 const natsConfig = `
 server_name: "%[1]d"
 listen: "127.0.0.1:422%[1]d"
 tls { cert_file: %[3]q, key_file: %[3]q }
-jetstream { store_dir: %[2]q }
+jetstream { store_dir: %[2]q, sync_interval: always }
 cluster {
   name: bench
   listen: "127.0.0.1:622%[1]d"
@@ -36,13 +36,13 @@ cluster {
 }
 `
 
-// startNATS starts three servers, and connects to the leader of a new bucket, which saves each write a hop.
+// startNATS starts the servers, and connects to the leader of a new bucket, which saves each write a hop.
 func (c *cluster) startNATS(ctx context.Context, program string) (store, error) {
 	identity := filepath.Join(c.dir, "tls.pem")
 	if err := writeIdentity(identity); err != nil {
 		return nil, err
 	}
-	for i := range member.Count {
+	for i := range c.members {
 		dir := filepath.Join(c.dir, fmt.Sprint("n", i))
 		if err := os.WriteFile(dir+".conf", fmt.Appendf(nil, natsConfig, i, dir, identity), 0o600); err != nil {
 			return nil, err
@@ -51,7 +51,10 @@ func (c *cluster) startNATS(ctx context.Context, program string) (store, error) 
 			return nil, err
 		}
 	}
-	var b bucket
+	b := bucket{storage: jetstream.MemoryStorage}
+	if c.durable {
+		b.storage = jetstream.FileStorage
+	}
 	server := "0"
 	err := launch.Await(ctx, formMax, 100*time.Millisecond, func() error {
 		conn, err := nats.Connect("tls://127.0.0.1:422"+server, nats.RootCAs(identity), nats.NoReconnect())
@@ -94,7 +97,10 @@ func writeIdentity(file string) error {
 	return os.WriteFile(file, append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})...), 0o600)
 }
 
-type bucket struct{ kv jetstream.KeyValue }
+type bucket struct {
+	storage jetstream.StorageType
+	kv      jetstream.KeyValue
+}
 
 // open creates the bucket if necessary, and returns the name of the server that leads it.
 func (b *bucket) open(ctx context.Context, conn *nats.Conn) (leader string, err error) {
@@ -104,7 +110,7 @@ func (b *bucket) open(ctx context.Context, conn *nats.Conn) (leader string, err 
 	if err != nil {
 		return "", err
 	}
-	b.kv, err = js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "bench", Replicas: member.Count, Storage: jetstream.MemoryStorage})
+	b.kv, err = js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "bench", Replicas: copies, Storage: b.storage})
 	if err != nil {
 		return "", err
 	}

@@ -1,23 +1,34 @@
-// Package shards measures a map of package shard beside a bucket of NATS JetStream. Both keep three copies in the
-// memory of three processes, and encrypt all traffic.
+// Package shards measures a map of package shard beside a bucket of NATS JetStream. Both keep three copies, in
+// memory or on disk, and encrypt all traffic.
 package shards
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
 	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
-// formMax is how long a cluster may take to form.
-const formMax = time.Minute
+const (
+	// formMax is how long a cluster may take to form.
+	formMax = time.Minute
+	// copies is the number of copies of each key, and so the size of the smallest cluster.
+	copies = 3
+	// membersMax is the size of the largest cluster, since a NATS server's number is the last digit of its ports.
+	membersMax = 10
+	// fillers is the number of callers that write the keys before a measurement.
+	fillers = 16
+)
 
 // store is a replicated map, as its callers see it.
 type store interface {
@@ -29,27 +40,32 @@ type store interface {
 }
 
 type settings struct {
-	nats       string
-	callers    []int
-	keys, size int
-	hold       time.Duration
+	nats, member string
+	durable      bool
+	operations   []string
+	callers      []int
+	keys, size   int
+	hold         time.Duration
 }
 
 // Workload measures the rate and the latency of puts, gets and updates.
 func Workload() harness.Workload {
-	s := &settings{callers: []int{1, 64}}
+	s := &settings{callers: []int{1, 64}, operations: operations()}
 	return harness.Workload{
 		Name: "shards", About: "a sharded map beside NATS JetStream: rate and latency of Put, Get and Update",
-		Systems: []string{"hearsay", "nats"}, Runs: 3, Isolated: true,
+		Systems: []string{"hearsay", "nats"}, Nodes: []int{3, 6}, Runs: 3, Isolated: true,
 		Flags: func(flags *flag.FlagSet) {
 			flags.StringVar(&s.nats, "nats", "nats-server", "the `file` of the NATS server")
+			flags.StringVar(&s.member, "member", "", "the `file` of the program node/shard (default: build it)")
+			flags.BoolVar(&s.durable, "durable", false, "keep the data in the temporary directory, and sync every write")
+			flags.Func("operations", "some of Put,Get,Update (default all)", s.setOperations)
 			harness.Numbers(flags, &s.callers, "callers", "concurrent callers", 1)
 			flags.IntVar(&s.keys, "keys", 4096, "number of keys")
 			flags.IntVar(&s.size, "size", 100, "`bytes` of a value")
 			flags.DurationVar(&s.hold, "hold", time.Second, "for how long each operation is measured")
 		},
 		Build: func(ctx context.Context, j harness.Job) (err error) {
-			if j.System == "hearsay" {
+			if j.System == "hearsay" && s.member == "" {
 				_, err = harness.Output(exec.CommandContext(ctx, "go", "build", "-o", j.Program, "./node/shard"))
 			}
 			return err
@@ -58,11 +74,27 @@ func Workload() harness.Workload {
 	}
 }
 
+// operations returns the names of all operations that can be measured.
+func operations() []string { return []string{"Put", "Get", "Update"} }
+
+func (s *settings) setOperations(list string) error {
+	s.operations = strings.Split(list, ",")
+	for _, name := range s.operations {
+		if !slices.Contains(operations(), name) {
+			return fmt.Errorf("want some of %s", strings.Join(operations(), ","))
+		}
+	}
+	return nil
+}
+
 func (s *settings) measure(ctx context.Context, j harness.Job, f *harness.Figures) (err error) {
 	if s.size < 1 || s.hold <= 0 || s.keys < 1 {
 		return errors.New("-keys, -size and -hold must be above 0")
 	}
-	var c cluster
+	if j.Nodes < copies || j.Nodes > membersMax {
+		return fmt.Errorf("-nodes must be from %d to %d", copies, membersMax)
+	}
+	c := cluster{members: j.Nodes, durable: s.durable}
 	if c.dir, err = os.MkdirTemp("", "shards"); err != nil {
 		return err
 	}
@@ -71,7 +103,7 @@ func (s *settings) measure(ctx context.Context, j harness.Job, f *harness.Figure
 	if j.System == "nats" {
 		m, err = c.startNATS(ctx, s.nats)
 	} else {
-		m, err = c.startHearsay(ctx, j.Program)
+		m, err = c.startHearsay(ctx, cmp.Or(s.member, j.Program))
 	}
 	if err != nil {
 		return err
@@ -96,20 +128,18 @@ func (s *settings) load(ctx context.Context, m store, f *harness.Figures) error 
 	keys := make([]string, s.keys)
 	for i := range keys {
 		keys[i] = fmt.Sprint("key-", i)
-		if err := put(keys[i]); err != nil {
-			return fmt.Errorf("fill the map: %w", err)
-		}
 	}
+	if err := fill(keys, put); err != nil {
+		return fmt.Errorf("fill the map: %w", err)
+	}
+	calls := map[string]func(key string) error{"Put": put, "Get": get, "Update": update}
 	for _, callers := range s.callers {
-		for _, op := range []struct {
-			name string
-			call func(key string) error
-		}{{"Put", put}, {"Get", get}, {"Update", update}} {
-			times, took, err := repeat(callers, keys, s.hold, op.call)
+		for _, op := range s.operations {
+			times, took, err := repeat(callers, keys, s.hold, calls[op])
 			if err != nil {
-				return fmt.Errorf("%s: %w", op.name, err)
+				return fmt.Errorf("%s: %w", op, err)
 			}
-			name := fmt.Sprintf("%s, %d at a time: ", op.name, callers)
+			name := fmt.Sprintf("%s, %d at a time: ", op, callers)
 			f.Add(name+"rate", "/s", harness.Per(len(times), took.Seconds()))
 			f.Add(name+"median", "µs", micros(harness.Quantile(times, len(times), 0.5, 0)))
 			f.Add(name+"p99", "µs", micros(harness.Quantile(times, len(times), 0.99, 0)))
@@ -118,10 +148,24 @@ func (s *settings) load(ctx context.Context, m store, f *harness.Figures) error 
 	return nil
 }
 
+// fill writes each key once. Its callers run concurrently, so that durable writes share their syncs.
+func fill(keys []string, put func(key string) error) error {
+	return benchcluster.Together(fillers, func(caller int) error {
+		for i := caller; i < len(keys); i += fillers {
+			if err := put(keys[i]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
 func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 
-// cluster has what a measurement must clean up.
+// cluster describes the processes of a measurement, and has what it must clean up.
 type cluster struct {
+	members   int
+	durable   bool
 	dir       string
 	processes []*launch.Process
 	leave     func() // ends the caller's own part; may be nil

@@ -1,4 +1,4 @@
-// Package member starts one of the three members that hold the map of the workload shards.
+// Package member starts one of the members that hold the map of the workload shards.
 package member
 
 import (
@@ -16,31 +16,30 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
-// Count is the number of members.
-const Count = 3
-
-// Start starts a node, and opens the map when all members have joined.
-func Start(ctx context.Context, index int) (*hearsay.Node, *shard.Map[string], error) {
+// Start starts one of count nodes, and opens the map when all have joined. The map is in memory if dataDir is empty.
+// The seeds are loopback addresses, so a new cluster does not wait for members that may hold older data.
+func Start(ctx context.Context, index, count int, dataDir string) (*hearsay.Node, *shard.Map[string], error) {
 	ring, err := seal.NewRing(rand.NewChaCha8([32]byte{})) // the same in all processes
 	if err != nil {
 		return nil, nil, err
 	}
 	cfg := hearsay.LAN()
-	cfg.Name, cfg.Bind, cfg.Seeds = "n"+strconv.Itoa(index), node.Addr(index).String(), node.Addrs(Count)
+	cfg.Name, cfg.Bind, cfg.Seeds = "n"+strconv.Itoa(index), node.Addr(index).String(), node.Addrs(count)
 	cfg.Ring, cfg.Logger = ring, slog.New(slog.DiscardHandler)
+	cfg.DataDir = dataDir
 	n, err := hearsay.Start(ctx, cfg)
 	if err != nil {
 		return nil, nil, err
 	}
-	m, err := open(ctx, n)
+	m, err := open(ctx, n, count)
 	if err != nil {
 		return nil, nil, errors.Join(err, n.Close())
 	}
 	return n, m, nil
 }
 
-func open(ctx context.Context, n *hearsay.Node) (*shard.Map[string], error) {
-	if err := harness.Until(ctx, 10*time.Millisecond, "all have joined", func() bool { return len(n.LiveMembers()) == Count }); err != nil {
+func open(ctx context.Context, n *hearsay.Node, count int) (*shard.Map[string], error) {
+	if err := harness.Until(ctx, 10*time.Millisecond, "all have joined", func() bool { return len(n.LiveMembers()) == count }); err != nil {
 		return nil, err
 	}
 	if err := n.WaitReady(ctx); err != nil {
