@@ -1,0 +1,47 @@
+package place
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/ring"
+)
+
+// layoutOf returns the layout of members in some zones, each of which is a letter, and the ring by which release 0.11 places them.
+func layoutOf(zones string) (*Layout, *ring.Ring) {
+	cards := map[uint64]Card{}
+	var members []ring.Member
+	for i, zone := range zones {
+		sum := sha256.Sum256(fmt.Append(nil, zones, i))
+		c := Card{ID: member.NodeID(sum[:member.NodeIDSize]), Run: uint64(i + 1), Zone: string(zone), Phase: Serving, Protocol: Protocol}
+		cards[c.Run], members = c, append(members, ring.Member{ID: c.ID, State: member.Alive, Zone: c.Zone})
+	}
+	old, _ := ring.New(ring.Options{Replicas: 3}, members)
+	return New(256, 3).With(Members{Cards: cards}), old
+}
+
+func TestNoMemberHoldsMoreThanTwiceTheMeanShare(t *testing.T) {
+	for zones, isEven := range map[string]bool{"aaaaa": true, "abcabc": true, "aabbc": true, "ababababc": false, "aaaaaabc": false, "aaaaaaaaaaaaaaaaaaab": false} {
+		l, old := layoutOf(zones)
+		held := map[uint64]int{}
+		for shard, homes := range l.Homes {
+			want := old.Replicas(binary.BigEndian.AppendUint16(nil, uint16(shard)))
+			for i, h := range homes {
+				if held[h.Run]++; (i == 0 || isEven) && l.Cards[h.Run].ID != want[i].ID {
+					t.Fatalf("%s: home %d of shard %d is not that of the ring", zones, i, shard)
+				}
+			}
+			if len(homes) != 3 || (zones == "aaaaaabc" && l.InOneZone(shard)) {
+				t.Fatalf("%s: shard %d is at %v", zones, shard, homes)
+			}
+		}
+		for run, n := range held {
+			if n*len(zones) > 2*3*256 {
+				t.Errorf("%s: member %d holds %d shards", zones, run, n)
+			}
+		}
+	}
+}
