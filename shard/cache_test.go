@@ -163,3 +163,27 @@ func TestAnotherCallerLoadsIfTheFirstIsGone(t *testing.T) {
 		f.expect(1, "k", "v")
 	})
 }
+
+func TestCacheKeepsKeysThatAreReadOften(t *testing.T) {
+	testsize.Medium(t)
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, hearsaytest.Options{Nodes: 3}, func(int) shard.Options[string] { return shard.Options[string]{Cache: true, MaxBytes: 1 << 20} })
+		f.settle()
+		value, each := strings.Repeat("v", 1000), make([]int, 30)
+		for k := range each {
+			each[k] = k
+		}
+		f.fill(len(each), value)
+		for round := range 150 {
+			together(each, func(k int) {
+				if _, found, _ := f.at(k%3).Get(t.Context(), fmt.Sprint(k)); !found {
+					t.Errorf("key %d is missing in round %d, with %+v", k, round, f.at(0).Stats())
+				}
+				f.put(k%3, fmt.Sprint(round, "/", k), value)
+			})
+			if t.Failed() {
+				return
+			}
+		}
+	})
+}

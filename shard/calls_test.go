@@ -420,3 +420,18 @@ func TestUpdateDoesNotFailForAnOutdatedCopy(t *testing.T) {
 		}
 	})
 }
+
+func TestSlowUpdatesOfOneMemberAllSucceed(t *testing.T) {
+	withFleet(t, 2, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		together([]int{0, 1, 2, 3}, func(int) {
+			_, err := f.at(0).Update(t.Context(), "k", func(v string, _ bool) (string, error) {
+				time.Sleep(1200 * time.Millisecond)
+				return v + "x", nil
+			})
+			if err != nil {
+				t.Error(err)
+			}
+		})
+		f.expect(1, "k", "xxxx")
+	})
+}

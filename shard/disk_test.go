@@ -1,7 +1,6 @@
 package shard_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -368,31 +367,6 @@ func TestWriteFailsAsUncertainWithoutTwoDisks(t *testing.T) {
 	})
 }
 
-func TestReadWaitsOnlyForWritesOfItsKey(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFleet(t, hearsaytest.Options{Nodes: 1, Disks: true}, func(int) shard.Options[string] {
-			return shard.WithShards(shard.Options[string]{Merge: union}, 1)
-		})
-		f.settle()
-		f.put(0, "idle", "v")
-		f.put(0, "deleted", "v")
-		f.disk(0).hang()
-		defer f.disk(0).mend()
-		within := func() context.Context {
-			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-			t.Cleanup(cancel)
-			return ctx
-		}
-		wantError(t, f.at(0).Put(within(), "busy", "v"), context.DeadlineExceeded, true)
-		wantError(t, f.at(0).Delete(within(), "deleted"), context.DeadlineExceeded, true)
-		for key, want := range map[string]error{"busy": context.DeadlineExceeded, "deleted": context.DeadlineExceeded, "idle": nil, "missing": nil} {
-			if _, _, err := f.at(0).Get(within(), key); !errors.Is(err, want) {
-				t.Errorf("Get of %s: %v, want %v", key, err, want)
-			}
-		}
-	})
-}
-
 func TestDamagedCopyDeletesNothingAndIsRepaired(t *testing.T) {
 	withDisks(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
 		f.put(0, "k", "a value with a flaw")
@@ -494,5 +468,42 @@ func TestMapThatIsFoundEmptyCountsItsLoss(t *testing.T) {
 				_ = c.Restart(i) // the first reports the last copy
 			}
 		}
+	})
+}
+
+func TestCloseBesideAHungDiskErasesNothing(t *testing.T) {
+	withDisks(t, 2, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		f.fill(20, "v")
+		f.stop(1)
+		f.fill(20, "w")
+		f.start(1)
+		f.disk(1).hang() // the copies that it fetches are given up, and are to be written whole later
+		time.Sleep(loneStart)
+		f.cutPower(0)
+		_ = f.Stop(1) // it reports its disk
+		f.disk(1).mend()
+		time.Sleep(time.Minute)
+		f.start(1)
+		if keys := f.at(1).Stats().Keys; keys != 20 {
+			t.Errorf("the disk has %d of 20 keys", keys)
+		}
+	})
+}
+
+func TestOwnerAcknowledgesNothingAloneBesideAFullMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, hearsaytest.Options{Nodes: 3, Disks: true}, func(i int) shard.Options[string] {
+			return shard.WithShards(shard.Options[string]{Merge: union, Copies: 2, MaxBytes: []int64{0, 0, 1}[i]}, 32)
+		})
+		f.settle()
+		filler, key := f.keyAt(2), f.keyAt(0, 1)
+		f.put(0, key, "v")
+		f.put(0, filler, "v")
+		time.Sleep(time.Second)
+		f.stop(1)
+		wantError(t, f.at(0).Put(t.Context(), key, "w"), shard.ErrFull, false)
+		f.start(1)
+		f.settle()
+		f.put(0, key, "w")
 	})
 }

@@ -1,16 +1,21 @@
 package shard_test
 
 import (
+	"context"
 	"errors"
 	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
+	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot/snapshottest"
+	"github.com/hearsay-gossip/hearsay/shard"
 )
 
 // syncTime is how long a sync takes, so that a power cut meets data that is not durable.
@@ -214,6 +219,31 @@ func (f *fleet) stopAll() {
 	together(f.Running(), func(i int) {
 		if err := f.Stop(i); err != nil {
 			f.t.Errorf("n%d: %v", i, err)
+		}
+	})
+}
+
+func TestReadWaitsOnlyForWritesOfItsKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, hearsaytest.Options{Nodes: 1, Disks: true}, func(int) shard.Options[string] {
+			return shard.WithShards(shard.Options[string]{Merge: union}, 1)
+		})
+		f.settle()
+		f.put(0, "idle", "v")
+		f.put(0, "deleted", "v")
+		f.disk(0).hang()
+		defer f.disk(0).mend()
+		within := func() context.Context {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			t.Cleanup(cancel)
+			return ctx
+		}
+		wantError(t, f.at(0).Put(within(), "busy", "v"), context.DeadlineExceeded, true)
+		wantError(t, f.at(0).Delete(within(), "deleted"), context.DeadlineExceeded, true)
+		for key, want := range map[string]error{"busy": context.DeadlineExceeded, "deleted": context.DeadlineExceeded, "idle": nil, "missing": nil} {
+			if _, _, err := f.at(0).Get(within(), key); !errors.Is(err, want) {
+				t.Errorf("Get of %s: %v, want %v", key, err, want)
+			}
 		}
 	})
 }

@@ -45,12 +45,16 @@ type updater struct {
 	entry   chan message.Entry
 	edit    chan message.Edit // of Action Leave if the function has failed; closed if the caller is gone
 	outcome chan outcome
+	isSlow  bool // its function has outlasted a turn before
 }
+
+func (u *updater) isQuick() bool { return !u.isSlow }
 
 // outcome says what has become of a turn. With a conflict, its callers line up again.
 type outcome struct {
 	err       error
 	uncertain bool // the edits may have taken effect, even if there is a conflict
+	wasSlow   bool // the turn has gone on without this caller
 }
 
 // Update applies a function to a key. An error of the function is returned as it is, once the entry that it has got is confirmed.
@@ -69,9 +73,9 @@ func (c *Caller) Update(ctx context.Context, key string, f Change) error {
 		return edit, nil
 	}
 	q := c.request(message.Get, key)
-	o, uncertain := c.tryLuck(ctx, q, checked), false
-	for began := time.Now(); ; o = c.lineUp(ctx, q, checked) {
-		uncertain = uncertain || o.uncertain
+	o, uncertain, isSlow := c.tryLuck(ctx, q, checked), false, false
+	for began := time.Now(); ; o = c.lineUp(ctx, q, checked, isSlow) {
+		uncertain, isSlow = uncertain || o.uncertain, isSlow || o.wasSlow
 		if o.err != errConflict { //nolint:errorlint // the function's own error may wrap that of another map
 			return Uncertain(o.err, uncertain)
 		}
@@ -162,13 +166,13 @@ func (c *Caller) commit(ctx context.Context, get *message.Request, tag string, e
 			err = errConflict
 		}
 	}
-	return outcome{err, uncertain && err != nil}
+	return outcome{err: err, uncertain: uncertain && err != nil}
 }
 
 // lineUp makes one attempt at an update in a turn.
-func (c *Caller) lineUp(ctx context.Context, get *message.Request, f Change) outcome {
+func (c *Caller) lineUp(ctx context.Context, get *message.Request, f Change, isSlow bool) outcome {
 	s := &c.shards[get.Shard]
-	me := &updater{make(chan message.Entry, 1), make(chan message.Edit, 1), make(chan outcome, 1)}
+	me := &updater{make(chan message.Entry, 1), make(chan message.Edit, 1), make(chan outcome, 1), isSlow}
 	defer close(me.edit)
 	s.withUpdates(get.Key, func(u *updates) {
 		u.line = append(u.line, me)
@@ -197,7 +201,7 @@ func (c *Caller) lineUp(ctx context.Context, get *message.Request, f Change) out
 			}
 			return o
 		case <-ctx.Done():
-			return outcome{ctx.Err(), edit.Action != message.Leave}
+			return outcome{err: ctx.Err(), uncertain: edit.Action != message.Leave}
 		}
 	}
 }
@@ -259,11 +263,15 @@ func (c *Caller) takeTurn(s *shard, get *message.Request, u *updates) error {
 func (c *Caller) runInTurn(s *shard, u *updates, callers []*updater, entry message.Entry) (last message.Edit, n int) {
 	budget := time.NewTimer(turnBudget)
 	defer budget.Stop()
+	began := time.Now()
 	for i, caller := range callers {
+		if time.Since(began) >= turnBudget { // the first has been slow
+			return last, i
+		}
 		caller.entry <- entry
-		edit, isInTime := c.awaitEdit(s, u, caller, budget.C, len(callers) == 1)
+		edit, isInTime := c.awaitEdit(s, u, caller, budget.C, i == 0 && !slices.ContainsFunc(callers[1:], (*updater).isQuick))
 		if !isInTime {
-			caller.outcome <- outcome{err: errConflict}
+			caller.outcome <- outcome{err: errConflict, wasSlow: true}
 			callers[i] = &updater{} // takes no outcome
 			return last, i + 1
 		}
@@ -282,8 +290,9 @@ func (c *Caller) runInTurn(s *shard, u *updates, callers []*updater, entry messa
 	return last, len(callers)
 }
 
-// awaitEdit waits for a caller's function until the budget is spent. One that is alone may take longer, until somebody lines up.
-func (c *Caller) awaitEdit(s *shard, u *updates, caller *updater, budget <-chan time.Time, isAlone bool) (_ message.Edit, isInTime bool) {
+// awaitEdit waits for a caller's function until the budget is spent. One that keeps no quick caller waiting may take longer, or else
+// slow callers would cut each other off for ever.
+func (c *Caller) awaitEdit(s *shard, u *updates, caller *updater, budget <-chan time.Time, mayLinger bool) (_ message.Edit, isInTime bool) {
 	var grown <-chan struct{}
 	for {
 		select {
@@ -296,9 +305,9 @@ func (c *Caller) awaitEdit(s *shard, u *updates, caller *updater, budget <-chan 
 		case <-grown:
 		}
 		s.mu.Lock()
-		isAlone = isAlone && len(u.line) == 0
+		mayLinger = mayLinger && !slices.ContainsFunc(u.line, (*updater).isQuick)
 		s.mu.Unlock()
-		if !isAlone {
+		if !mayLinger {
 			return message.Edit{}, false
 		}
 	}

@@ -15,8 +15,8 @@ import (
 // may take the smallest share that any of its members gives it. An owner pools the shares of its shards. All of that follows from the
 // cards, so no member has to ask another to make room.
 
-// budgetOf returns how many shards a run owns, and how many bytes those may take.
-func budgetOf(v *roster.View, run uint64) (owns int, budget int64) {
+// budgetOf returns the shards that a run owns, and how many bytes those may take.
+func budgetOf(v *roster.View, run uint64) (owns []int, budget int64) {
 	held := map[uint64]int64{}
 	for _, homes := range v.Homes {
 		for _, home := range homes {
@@ -31,7 +31,7 @@ func budgetOf(v *roster.View, run uint64) (owns int, budget int64) {
 		for _, home := range homes {
 			share = min(share, v.Cards[home.Run].MaxBytes/held[home.Run])
 		}
-		owns, budget = owns+1, budget+share
+		owns, budget = append(owns, shard), budget+share
 	}
 	return owns, budget
 }
@@ -43,14 +43,14 @@ func (l *lead) use(key string, isRepeated bool) {
 	switch {
 	case !h.cfg.Cache:
 	case isRepeated:
-		l.copy.Use(key, h.uses.Load()+uint64(2*l.view.owns*l.copy.Len()))
+		l.copy.Use(key, h.uses.Load()+uint64(2*len(l.view.owns)*l.copy.Len()))
 	default:
 		l.copy.Use(key, h.uses.Add(1))
 	}
 }
 
 // An eviction takes the key of the lowest rank among a few random ones.
-const sampleShards, sampleKeys = 4, 4
+const sampleShards, sampleKeys = 6, 3
 
 // evict removes keys from a cache until this member's shards fit its budget. The caller holds no lock.
 func (h *Host) evict() {
@@ -71,13 +71,11 @@ func (h *Host) evict() {
 	}
 }
 
+// findVictim draws each shard on its own. Neighbors that were always drawn together would be left with nothing but their busiest keys.
 func (h *Host) findVictim(v *view) (victim *shard, key string) {
-	lowest, sampled, start := uint64(math.MaxUint64), 0, rand.IntN(len(h.shards))
-	for i := 0; i < len(h.shards) && sampled < sampleShards; i++ {
-		s := h.shards[(start+i)%len(h.shards)]
-		if v.Owner(s.index) != h.run {
-			continue
-		}
+	lowest, sampled := uint64(math.MaxUint64), 0
+	for tries := sampleShards * len(v.owns); tries > 0 && sampled < sampleShards; tries-- {
+		s := h.shards[v.owns[rand.IntN(len(v.owns))]]
 		s.mu.Lock()
 		if s.lead != nil && s.copy.Len() > 0 {
 			sampled++

@@ -68,7 +68,7 @@ type view struct {
 	peers map[uint64]*peer
 
 	isCache bool  // all members say so
-	owns    int   // the shards of this member
+	owns    []int // the shards of this member
 	budget  int64 // of a cache: the bytes that those shards may take together
 	isPair  bool  // just two members with disks serve
 	// hasCompany is set if this member is stopping, and another with a disk has served since it began. That one may take it for gone.
@@ -185,6 +185,9 @@ func (h *Host) onView(members *roster.View) {
 		}
 		isCompany := run != h.run && c.Disk != 0 && c.Phase >= place.Serving
 		v.hasCompany = v.hasCompany || (isCompany && members.Self.Phase >= place.Draining)
+	}
+	for _, c := range members.Absent {
+		v.isCache = v.isCache && c.Cache
 	}
 	v.isPair = disks == 2
 	v.owns, v.budget = before.owns, before.budget

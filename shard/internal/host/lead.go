@@ -24,6 +24,7 @@ type lead struct {
 	awaits    string // names them, if the copy is incomplete
 
 	followers []*follower
+	noRoom    *peer    // a stand-in that is no follower, because it is full
 	mark      position // the last change before the last change of members
 	isPlaced  bool     // all followers have that, and it is secure
 
@@ -80,7 +81,7 @@ func (s *shard) resign() {
 // appoint gives the shard the followers of the layout.
 func (l *lead) appoint() {
 	before := l.followers
-	l.followers, l.mark, l.isPlaced = nil, l.position(), false
+	l.followers, l.noRoom, l.mark, l.isPlaced = nil, nil, l.position(), false
 	var holders []uint64
 	for _, home := range l.view.Homes[l.index][1:] {
 		p := l.view.peers[home.Run]
@@ -91,6 +92,7 @@ func (l *lead) appoint() {
 			f = before[i]
 			before = slices.Delete(before, i, i+1)
 		case home.StandsIn && p.card.Load().Full:
+			l.noRoom = p
 			continue
 		default:
 			f = newFollower(l, p)

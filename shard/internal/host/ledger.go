@@ -245,7 +245,7 @@ func (l *ledger) goOn(v *view) {
 func (l *ledger) noteStop(v *view, isEmpty bool) {
 	var others []uint64
 	for _, c := range v.Cards {
-		if c.Phase == place.Serving && c.Disk != 0 {
+		if c.Phase == place.Serving && c.Disk != 0 && c.Health == place.Working {
 			others = append(others, c.Disk)
 		}
 	}

@@ -184,11 +184,13 @@ func (h *Host) closeOnce(ctx context.Context) error {
 	}
 	h.Stop()
 	errDisk := h.errLastSave
-	h.eachShard(func(s *shard) {
-		s.resign()
-		s.copy, s.salvage, s.complete = replica.New(), nil, false
-		s.account()
-	})
+	if h.disk == nil || h.disk.IsClosed() { // a disk that hangs would later save the empty copies
+		h.eachShard(func(s *shard) {
+			s.resign()
+			s.copy, s.salvage, s.complete = replica.New(), nil, false
+			s.account()
+		})
+	}
 
 	isKept := h.disk != nil && errDisk == nil
 	switch {

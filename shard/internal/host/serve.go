@@ -98,6 +98,9 @@ func (l *lead) execute(c parked) {
 		l.endTurn(c)
 	case l.isWaiting, !l.complete && c.Op != message.Put:
 		c.refuse(message.Incomplete, l.awaits)
+	case isWrite && l.isAlone && l.noRoom != nil && !l.view.isCache: // the write would have only one copy although others run
+		c.refuse(message.Full, l.host.nameOf(l.noRoom.ID))
+		l.endTurn(c)
 	case isWrite && l.isBackedUp():
 		c.refuse(message.Moved, "")
 	case c.Op == message.List:
@@ -147,6 +150,7 @@ func (l *lead) repeat(c parked) {
 	if c.Op == message.Run {
 		r = responseOf(receipt.Result)
 	}
+	r.Dot = receipt.Dot
 	at := position(0)
 	if receipt.Writer == l.pen.Writer {
 		at = position(receipt.N)

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 	"github.com/hearsay-gossip/hearsay/shard/internal/store"
 )
@@ -66,6 +67,10 @@ func (s *shard) promise(t message.Term) {
 
 // reassign adapts the shard to a new layout.
 func (s *shard) reassign(v *view) {
+	// The owner has not waited for a member that is still joining, so its disk may have acknowledged writes that this copy lacks.
+	if s.following && s.view.Self.Phase == place.Copying && v.peers[s.promised.Run] == nil && s.view.Cards[s.promised.Run].Disk != 0 {
+		s.following, s.complete = false, false
+	}
 	s.view = v
 	s.unconfirm()
 	switch {

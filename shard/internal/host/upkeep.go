@@ -105,6 +105,9 @@ func (s *shard) sweep(now tick) (isDone bool) {
 	if !l.expire() {
 		return false
 	}
+	if l.noRoom != nil && !l.noRoom.card.Load().Full {
+		l.appoint()
+	}
 	l.reviewLoads(now)
 	l.reviewWatches(now)
 	l.turnAwayParked(func(c parked) bool { return now-c.since > callTicks })

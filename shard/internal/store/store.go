@@ -285,6 +285,16 @@ func (s *Store) Close(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", snapshot.ErrDegraded, fs.ErrClosed)
 }
 
+// IsClosed reports whether the files are closed. Until then, the store may still visit the member's copies.
+func (s *Store) IsClosed() bool {
+	select {
+	case <-s.closed:
+		return true
+	default:
+		return false
+	}
+}
+
 func (s *Store) isClosing() bool {
 	select {
 	case <-s.closing:
