@@ -138,6 +138,7 @@ func TestHoldersThatCrashedFirstServeNothingOutdated(t *testing.T) {
 }
 
 func TestShardIsServedWhenAllItsHoldersAreBack(t *testing.T) {
+	testsize.Medium(t)
 	withDisks(t, 6, shard.Options[string]{}, func(t *testing.T, f *fleet) {
 		f.put(0, "k", "v")
 		homes := f.homes("k")
@@ -252,6 +253,7 @@ func TestRestartKeepsPlacesAndWritesOnlyTheDifferences(t *testing.T) {
 }
 
 func TestThirdCopyIsRestoredWhenARestEnds(t *testing.T) {
+	testsize.Medium(t)
 	for name, end := range map[string]func(f *fleet){
 		"five minutes": func(*fleet) { time.Sleep(time.Minute + 10*time.Second) },
 		"retired":      func(f *fleet) { f.retire(2, 0); time.Sleep(3 * time.Second) },
@@ -291,6 +293,7 @@ func TestStopLeavesTwoRunningCopiesInTwoZones(t *testing.T) {
 }
 
 func TestStopReportsKeysForWhichTheOthersHaveNoRoom(t *testing.T) {
+	testsize.Medium(t)
 	synctest.Test(t, func(t *testing.T) {
 		value := strings.Repeat("v", 1000)
 		f := newFleet(t, hearsaytest.Options{Nodes: 4, Disks: true}, func(i int) shard.Options[string] {

@@ -13,11 +13,13 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/shard"
 	"github.com/hearsay-gossip/hearsay/typed"
 )
 
 func TestRollingRestartKeepsAllCopiesInDifferentZones(t *testing.T) {
+	testsize.Medium(t)
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, hearsaytest.Options{Nodes: 5, Config: func(i int, cfg *hearsay.Config) { cfg.Zone = fmt.Sprint(i % 3) }},
 			func(int) shard.Options[string] { return shard.Options[string]{Merge: union} })

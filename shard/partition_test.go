@@ -10,6 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
@@ -51,6 +52,7 @@ func (f *fleet) readSplit(i int) (unavailable error) {
 }
 
 func TestSmallerSideDeniesNoKeyUntilThePartitionHasHealed(t *testing.T) {
+	testsize.Medium(t)
 	withSplitFleet(t, hearsaytest.Options{}, func(f *fleet) {
 		if f.readSplit(0) == nil {
 			f.t.Fatal("the smaller side has all keys")
@@ -67,6 +69,7 @@ func TestSmallerSideDeniesNoKeyUntilThePartitionHasHealed(t *testing.T) {
 
 // With the first member that returns, the side is no longer the smaller one.
 func TestSmallerSideWaitsForTheRestWhenOneMemberReturns(t *testing.T) {
+	testsize.Medium(t)
 	withSplitFleet(t, hearsaytest.Options{}, func(f *fleet) {
 		f.Partition([]int{0, 1}, []int{2})
 		time.Sleep(beyondHold) // so that node 2 no longer holds the others either
@@ -83,6 +86,7 @@ func TestSmallerSideWaitsForTheRestWhenOneMemberReturns(t *testing.T) {
 }
 
 func TestMemberThatRestartsOnTheSmallerSideDeniesNoKey(t *testing.T) {
+	testsize.Medium(t)
 	for _, disks := range []bool{false, true} {
 		t.Run(fmt.Sprint("disks=", disks), func(t *testing.T) {
 			withSplitFleet(t, hearsaytest.Options{Disks: disks}, func(f *fleet) {
@@ -98,6 +102,7 @@ func TestMemberThatRestartsOnTheSmallerSideDeniesNoKey(t *testing.T) {
 }
 
 func TestRetiringTheOtherSideGivesItsKeysUp(t *testing.T) {
+	testsize.Medium(t)
 	withSplitFleet(t, hearsaytest.Options{}, func(f *fleet) {
 		if err := f.readSplit(0); err == nil || !strings.Contains(err.Error(), "Node.Retire") {
 			f.t.Fatalf("%v does not name the way out", err)
@@ -130,6 +135,7 @@ func (f *fleet) wantLoss() {
 }
 
 func TestCrashOfMostProcessesIsNoPartition(t *testing.T) {
+	testsize.Medium(t)
 	withFleet(t, 7, shard.Options[string]{Copies: 2}, func(t *testing.T, f *fleet) {
 		f.put(0, "k", "v")
 		for _, i := range append(f.homes("k"), f.others(f.homes("k")...)[:3]...) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
@@ -89,6 +90,7 @@ func TestCloseLetsWritesInProgressFinish(t *testing.T) {
 
 // The owner applies a write and is cut off before it can answer, so the caller repeats the write at the next owner.
 func TestWriteThatReachesTwoOwnersCountsOnce(t *testing.T) {
+	testsize.Medium(t)
 	for name, c := range map[string]struct {
 		then func(f *fleet, caller int)
 		cut  time.Duration
@@ -158,7 +160,9 @@ func TestOlderProgramDoesNotEraseANewerField(t *testing.T) {
 		}
 		c.Partition([]int{0})
 		time.Sleep(time.Minute)
-		if err := errors.Join(after.Put(ctx, key, newer{1, "paid"}), before.Put(ctx, key, older{2})); err != nil {
+		errEarlier := after.Put(ctx, key, newer{1, "paid"})
+		time.Sleep(time.Second)
+		if err := errors.Join(errEarlier, before.Put(ctx, key, older{2})); err != nil {
 			t.Fatal(err)
 		}
 		c.Heal()
@@ -213,6 +217,7 @@ func TestStringsAndBytesAreStoredAsTheyAre(t *testing.T) {
 
 // The owner is cut off just after it has executed an Update. At its successor, the retry meets another write.
 func TestAnAbandonedAttemptOfAnUpdateDoesNotUndoADeletion(t *testing.T) {
+	testsize.Medium(t)
 	for round := range 10 {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
 			withFleet(t, 4, shard.Options[string]{}, func(t *testing.T, f *fleet) {

@@ -92,6 +92,7 @@ func TestSettledMapHasAllCopiesOfEarlierWrites(t *testing.T) {
 }
 
 func TestDeletionFailsWhileTheOwnerLacksWhatTheCallerHasSeen(t *testing.T) {
+	testsize.Medium(t)
 	withFleet(t, 5, shard.Options[string]{}, func(t *testing.T, f *fleet) {
 		homes := f.homes("k")
 		caller := f.others(homes...)[0]

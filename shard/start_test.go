@@ -16,6 +16,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/internal/base/bubble"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/shard"
 	"github.com/hearsay-gossip/hearsay/transport/mem"
@@ -64,6 +65,7 @@ func TestRestartedSeedDoesNotTakeTheMapForNew(t *testing.T) {
 }
 
 func TestSeedThatRestartsWithAnotherNodeDoesNotTakeTheMapForNew(t *testing.T) {
+	testsize.Medium(t)
 	for n := range uint64(4) {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFleet(t, hearsaytest.Options{Nodes: 5, Seed: testseed.Shift(n), Config: firstIsSeed}, fewShards)

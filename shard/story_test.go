@@ -1,6 +1,7 @@
 package shard_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -21,13 +22,14 @@ import (
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot/snapshottest"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
 var (
-	stories   = flag.Int("stories", 8, "how many random stories TestStories runs")
+	stories   = flag.Int("stories", 0, "how many random stories TestStories runs, in place of a few")
 	firstSeed = flag.Uint64("first-seed", 1, "the random seed of the first story")
 )
 
@@ -38,8 +40,8 @@ var (
 //
 //	go test ./shard -run Stories -stories 2000 -first-seed 1000
 func TestStories(t *testing.T) {
-	linearizable := 0
-	for n := range uint64(*stories) {
+	linearizable, count := 0, cmp.Or(*stories, testsize.Pick(4, 4, 12))
+	for n := range uint64(count) {
 		seed := testseed.Shift(*firstSeed + n)
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			var s *story
@@ -52,7 +54,7 @@ func TestStories(t *testing.T) {
 			}
 		})
 	}
-	t.Logf("%d of %d stories were checked for linearizability", linearizable, *stories)
+	t.Logf("%d of %d stories were checked for linearizability", linearizable, count)
 }
 
 const (
