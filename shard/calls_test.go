@@ -210,9 +210,9 @@ func TestNewWatcherBeginsWithThePresentEntry(t *testing.T) {
 		})
 		time.Sleep(time.Second)
 		f.put(homes[0], "k", "v")
-		for e := range f.at(far).Watch(t.Context(), "k") {
-			if e.Value != "v" {
-				t.Errorf("the first entry is %+v", e)
+		for e, err := range f.at(far).Watch(t.Context(), "k") {
+			if e.Value != "v" || err != nil {
+				t.Errorf("the first entry is %+v, %v", e, err)
 			}
 			break
 		}

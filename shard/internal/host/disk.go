@@ -86,7 +86,7 @@ func openStore(ctx context.Context, cfg store.Config) (*store.Store, *store.Load
 func reportAside(h *Host, aside string, reason any) {
 	if aside != "" {
 		h.doubts.bereave()
-		h.log.Warn("files of a map were set aside, and will not be used", "dir", aside, "reason", reason)
+		h.log.Warn("files of a map were set aside; no run reads them, so you may delete them", "dir", aside, "reason", reason)
 	}
 }
 
