@@ -33,15 +33,28 @@ func TestAnExpulsionEndsConnectionsAtOnce(t *testing.T) {
 	})
 }
 
+// leavingMap is a map without data that calls a function when its node leaves.
+type leavingMap struct{ onLeave func() }
+
+func (*leavingMap) Stats() ShardStats                       { return ShardStats{} }
+func (*leavingMap) Stop()                                   {}
+func (*leavingMap) Holders(string) map[member.NodeID]uint64 { return nil }
+func (*leavingMap) Reconsider()                             {}
+
+func (m *leavingMap) CloseForLeave(context.Context) error {
+	m.onLeave()
+	return nil
+}
+
 func TestConnectionsWorkWhileAStoppingNodeClosesItsMaps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 2})
 		n, other := c.Node(0), c.Node(1)
 		old, oldFar := connectNodes(t, n, other)
 		closed := false
-		ctx, cancel := context.WithCancel(t.Context())
-		door.Inside.AddShard(ctx, n, func() ShardStats { return ShardStats{} }, func(context.Context) error {
-			defer cancel()
+		var remove func()
+		remove = door.Inside.AddShard(n, &leavingMap{func() {
+			defer remove()
 			time.Sleep(10 * time.Second)
 			carries(t, old, oldFar, "old")
 			near, far := connectNodes(t, n, other)
@@ -49,8 +62,7 @@ func TestConnectionsWorkWhileAStoppingNodeClosesItsMaps(t *testing.T) {
 			near, far = connectNodes(t, other, n)
 			carries(t, near, far, "accepted")
 			closed = true
-			return nil
-		})
+		}})
 		if err := c.Stop(0); err != nil || !closed {
 			t.Errorf("the map was closed: %t; error %v", closed, err)
 		}
