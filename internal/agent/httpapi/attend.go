@@ -73,7 +73,7 @@ func (s *Server) attempt(w http.ResponseWriter, r *http.Request, next http.Handl
 // awaitRules gives an agent that has just started a moment to load the rules, if a request cannot be
 // decided without them. The times are those of [Server.vouch].
 func (s *Server) awaitRules(c *caller, r *http.Request) {
-	if s.cfg.Catalog == nil || s.cfg.Catalog.Synced() || isOpen(r) || !c.judge().undecided() {
+	if s.cfg.Catalog == nil || s.cfg.Catalog.Synced() || !awaitsRules(r) || !c.judge().undecided() {
 		return
 	}
 	from := someFacts
