@@ -2,11 +2,14 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
@@ -78,5 +81,68 @@ func TestAPeerThatDoesNotReturnIsShownLikeADeadMemberUntilItIsRetired(t *testing
 	for _, path := range places {
 		t.Log(path)
 		pollUntil(ctx, t, func() bool { return !shows(path) })
+	}
+}
+
+func TestANewMemberDoesNotEndTheWaitForRevokedTokens(t *testing.T) {
+	testsize.Slow(t)
+	for _, tt := range []struct{ newcomer, cure string }{
+		{"d", "/v1/agent/force-leave/b"},
+		{"b", "/v1/agent/force-leave/b"},
+		{"b", "bootstrap"},
+	} {
+		t.Run(tt.newcomer+" "+tt.cure, func(t *testing.T) {
+			t.Parallel()
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			defer cancel()
+			withTokens, token := sharingTokens(t)
+			secretDir := secret(t)
+			configOf := func(name string, seeds ...string) Config {
+				cfg := config(name, secretDir)
+				withTokens(&cfg)
+				cfg.PrimaryDatacenter, cfg.DataDir, cfg.Seeds = "", t.TempDir(), seeds
+				return cfg
+			}
+			cfg := configOf("a")
+			a := start(t, cfg)
+			b := start(t, configOf("b", gossipOf(a)))
+			oldID := b.node.Self().ID
+			pollUntil(ctx, t, func() bool { return b.node.Ready() == nil && a.hasPeers() })
+			stop(t, a)
+			stop(t, b)
+
+			a = start(t, cfg)
+			if leader := bodyOf(ctx, t, a, "GET", "/v1/status/leader"); leader != `""` {
+				t.Errorf("while the agent waits for its peer, the leader is %s", leader)
+			}
+			newcomer := start(t, configOf(tt.newcomer, gossipOf(a)))
+			for range 2 {
+				if _, err := newcomer.node.Join(ctx, gossipOf(a)); err != nil {
+					t.Fatal(err)
+				}
+				pollUntil(ctx, t, a.hasPeers)
+				stop(t, a)
+				a = start(t, cfg)
+				if ids := a.disk.opened.Kept.Witnesses(); len(ids) != 1 || ids[0] != oldID {
+					t.Fatalf("the witnesses are %v, want %v", ids, oldID)
+				}
+			}
+			if _, err := newcomer.node.Join(ctx, gossipOf(a)); err != nil {
+				t.Fatal(err)
+			}
+			pollUntil(ctx, t, func() bool { return errors.Is(a.node.Ready(), door.ErrUnconfirmed) && a.hasPeers() })
+
+			if tt.cure == "bootstrap" {
+				pollUntil(ctx, t, func() bool { return a.node.Bootstrap(ctx) == nil })
+			} else if refusal := bodyOf(ctx, t, a, "PUT", tt.cure+token); refusal != "" {
+				t.Fatal(refusal)
+			}
+			pollUntil(ctx, t, func() bool { return a.node.Ready() == nil })
+			stop(t, a)
+			a = start(t, cfg)
+			if ids := a.disk.opened.Kept.Witnesses(); !slices.Contains(ids, newcomer.node.Self().ID) {
+				t.Errorf("after the cure, the witnesses are %v", ids)
+			}
+		})
 	}
 }

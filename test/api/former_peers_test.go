@@ -105,6 +105,29 @@ func TestANewMemberDoesNotConfirmTheDataOfARestartedNode(t *testing.T) {
 	})
 }
 
+func TestARebuiltPeerDoesNotConfirmTheDataOfARestartedNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 2, Disks: true, Config: func(i int, cfg *Config) {
+			cfg.Seeds = cfg.Seeds[:min(len(cfg.Seeds), i, 1)]
+			if i == 2 {
+				cfg.Name = "n1"
+			}
+		}})
+		time.Sleep(10 * time.Second)
+		mustSucceed(t, c.Stop(0), c.Stop(1))
+		n := c.Start(0)
+		c.Add()
+		synctest.Sleep(time.Minute)
+		wantStale(t, "beside the rebuilt peer", n, true)
+		mustSucceed(t, n.Retire(t.Context(), "n1"))
+		synctest.Sleep(10 * time.Second)
+		wantStale(t, "after the old peer was retired", n, false)
+		if err := n.Retire(t.Context(), "n1"); !errors.Is(err, ErrNotDead) {
+			t.Errorf("Retire of the rebuilt peer = %v", err)
+		}
+	})
+}
+
 func TestANodeWithoutSeedsSaysThatItWaitsForItsPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := durableCluster(t, 2)

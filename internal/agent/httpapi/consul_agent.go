@@ -296,6 +296,9 @@ func (h *consulAgent) forceLeave(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return refuse(http.StatusInternalServerError, refusalOf(err).Reason, err.Error())
 	}
+	if byName && h.node.Retire(r.Context(), m.Name) == nil { // the name may also be that of a peer of the last run, which no list has
+		replaces = true
+	}
 	if isRunning(&m) && !replaces {
 		w.Header().Set(api.ProblemHeader, "the member is alive, and stays")
 	}
