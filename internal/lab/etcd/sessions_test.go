@@ -163,7 +163,7 @@ func TestForceLeaveEndsTheSessionsThatWouldNeverExpire(t *testing.T) {
 	later := a.session(`{"Node":"b","Checks":[]}`)
 	a.want("POST hearsay/retire", `{"member":"b"}`, "^200") // as the command does, for a member that has left
 	a.want("GET session/info/"+later, "", `^200 \[\]$`)
-	a.want("POST hearsay/retire", `{"member":"b"}`, "^409")
+	a.want("POST hearsay/retire", `{"member":"b"}`, "^200") // with or without sessions, since maps stop waiting for its disk
 	for request, body := range map[string]string{"POST hearsay/retire": `{"member":"forgotten"}`, "PUT agent/force-leave/forgotten": ""} {
 		id := a.session(`{"Node":"forgotten","Checks":[]}`)
 		a.want(request, body, "^200")
