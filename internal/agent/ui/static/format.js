@@ -40,13 +40,23 @@ export function since(time) {
 }
 
 /**
- * @param {string} time
- * @returns {string} the time of day, with the date if that is another one
+ * Formats every point in time that a page shows. The format does not depend on the browser's language.
+ *
+ * @param {string | number} time in RFC 3339, or in milliseconds since 1970
+ * @returns {string} such as "2027-01-09 14:03:05", in the browser's time zone
  */
 export function clock(time) {
 	const t = new Date(time);
-	const day = t.toDateString() === new Date().toDateString() ? "" : `${t.toLocaleDateString()} `;
-	return day + t.toLocaleTimeString([], { hour12: false });
+	const padded = (/** @type {number[]} */ numbers) => numbers.map((n) => String(n).padStart(2, "0"));
+	return `${padded([t.getFullYear(), t.getMonth() + 1, t.getDate()]).join("-")} ${padded([t.getHours(), t.getMinutes(), t.getSeconds()]).join(":")}`;
+}
+
+/**
+ * @param {string} text by the agent
+ * @returns {string} the text, with its RFC 3339 times in the format of the pages
+ */
+export function withClocks(text) {
+	return text.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)/g, (time) => clock(time));
 }
 
 /**

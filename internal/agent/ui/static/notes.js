@@ -2,7 +2,7 @@
 
 import { refusals } from "./agent.js";
 import { h, list } from "./dom.js";
-import { clock } from "./format.js";
+import { clock, withClocks } from "./format.js";
 
 /** @typedef {import("./cluster.js").Cluster} Cluster */
 /** @typedef {{ key: string, headline: string, text: string, small?: string, critical?: boolean }} Note */
@@ -51,8 +51,8 @@ function doubts({ linked, refusal, pulse }) {
  */
 function problems({ pulse }) {
 	return (pulse?.info.problems ?? []).map((p) => ({
-		key: p.code, headline: p.cause.charAt(0).toUpperCase() + p.cause.slice(1), critical: p.severity === "critical",
+		key: p.code, headline: withClocks(p.cause.charAt(0).toUpperCase() + p.cause.slice(1)), critical: p.severity === "critical",
 		text: pulse?.info.demo ? "" : p.remedy, // the reader of a demo has caused the problem, and has no host to repair
-		small: `${p.code}, ${p.severity}, since ${new Date(p.since).toLocaleString()}`,
+		small: `${p.code}, ${p.severity}, since ${clock(p.since)}`,
 	}));
 }

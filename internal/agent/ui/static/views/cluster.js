@@ -5,7 +5,7 @@ import { complaint, instanceLink, statusOf } from "../checks.js";
 import { byMood, moods, present, stateOf, troubleOf } from "../cluster.js";
 import { wordOf } from "../controls.js";
 import { fill, h, list } from "../dom.js";
-import { brief, counted, some } from "../format.js";
+import { brief, counted, some, withClocks } from "../format.js";
 import { Picture } from "../picture.js";
 import { followChecks, memberList } from "./members.js";
 import { partsOf, statuses, words } from "./services.js";
@@ -226,7 +226,7 @@ function troublesOf(cluster, members, problems, services) {
 	}
 	for (const p of problems) {
 		if (p.node_id !== cluster.pulse?.info.self.id && cluster.members.has(p.node_id)) {
-			all.push({ key: `${p.node_id} ${p.code}`, mood: p.severity === "critical" ? "critical" : "warning", name: p.node, text: `${p.code}: ${p.cause}. ${cluster.pulse?.info.demo ? "" : p.remedy}`, href: `#/member/${p.node_id}` });
+			all.push({ key: `${p.node_id} ${p.code}`, mood: p.severity === "critical" ? "critical" : "warning", name: p.node, text: `${p.code}: ${withClocks(p.cause)}. ${cluster.pulse?.info.demo ? "" : p.remedy}`, href: `#/member/${p.node_id}` });
 		}
 	}
 	if (together.size > 0) {

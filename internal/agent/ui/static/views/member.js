@@ -55,7 +55,7 @@ export async function memberPage({ root, cluster, name, signal }) {
 		maintenance.show(m.self, checks.some((c) => !c.ServiceID && statusOf(c) === "maintenance"));
 		fill(facts, terms([
 			["Gossip", stateOf(m)], ["Address", (m.addresses ?? [m.address]).join(", ")], ["Version", version], ["Zone", m.zone],
-			["Round trip from here", m.self ? "none (this agent)" : rtt], ["Started", clock(new Date(m.epoch * 1000 / 256).toISOString())], ["ID", m.id],
+			["Round trip from here", m.self ? "none (this agent)" : rtt], ["Started", clock(m.epoch * 1000 / 256)], ["ID", m.id],
 		]));
 	};
 	const showServices = async () => {
