@@ -19,7 +19,7 @@ func TestEveryBuildHasTheNumberOfARelease(t *testing.T) {
 	}
 	for file, want := range map[string]string{
 		"deploy/kubernetes/hearsay/Chart.yaml": "\nversion: " + number + "\n",
-		"docs/upgrade.md":                      "\n| " + strings.TrimSuffix(number, ".0") + " | ",
+		"docs/upgrade.md":                      " to " + strings.TrimSuffix(number, ".0") + " one node at a time",
 	} {
 		if text, err := os.ReadFile("../../" + file); err != nil || !strings.Contains(string(text), want) {
 			t.Errorf("%s lacks %q: %v", file, want, err)
