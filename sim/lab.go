@@ -163,6 +163,9 @@ func (l *Lab) Running() []*Node {
 // f can create the application of a node, like Config.Subscribe of the root package. If a node with a disk has
 // crashed, each handler of messages that f adds is first called with a marker for the messages that it has missed,
 // by the rules of Config.Subscribe.
+//
+// If a test restarts all nodes, WaitReady fails inside f, because the other nodes have not started yet. Poll from a timer
+// instead, as the test of examples/cron does.
 func (l *Lab) OnStart(f func(n *Node)) {
 	l.onStart = append(l.onStart, f)
 	for _, n := range l.Running() {

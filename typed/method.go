@@ -37,7 +37,8 @@ type Method[In, Out any] struct {
 	Errors []error
 	// Limit is how many calls run at once on a node; 0 means 64. Further calls wait if they can still be answered in
 	// time, and fail with [hearsay.ErrHandlerBusy] if not. While the calls that run miss their deadlines, as when
-	// they compete for a CPU or a lock, the node runs fewer of them.
+	// they compete for a CPU or a lock, the node runs fewer of them. It learns their speed from the last calls, so several
+	// calls time out if the handler suddenly becomes much slower. Set a low limit for calls that compete in that way.
 	Limit int
 	// InCodec and OutCodec encode the argument and the result; nil means JSON. The bytes that Decode gets are shared, and
 	// must not be changed.
