@@ -27,6 +27,9 @@ func connect(node *hearsay.Node, cfg host.Config) (*guest, error) {
 	g := &guest{name: cfg.Name, node: node}
 	g.ctx, g.stop = context.WithCancel(context.Background())
 	members := roster.New(g.ctx, node, cfg.Name, cfg.Shards, cfg.Copies, nil)
+	if cfg.Agent {
+		members.KeepToExposed()
+	}
 	g.calls = call.New(g.ctx, call.Config{Node: node, Roster: members, Merge: cfg.Merge, Load: cfg.Load, TTL: cfg.TTL})
 	members.Follow(nil, g.stop)
 	return g, nil
@@ -53,3 +56,4 @@ func (g *guest) Close(ctx context.Context) error {
 func (g *guest) Keys(func(string) bool)          {}
 func (g *guest) Stats() hearsay.ShardStats       { return hearsay.ShardStats{Name: g.name} }
 func (g *guest) Register(string, host.Operation) {}
+func (g *guest) Explain(err error) error         { return err }

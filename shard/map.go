@@ -21,6 +21,7 @@ import (
 // owner until its context ends, but at most a minute. A call that release 0.11 lacks fails with [hearsay.ErrTooOld] if
 // the key's owner runs that release.
 type Map[V any] struct {
+	hinged
 	name   string
 	part   part
 	calls  *call.Caller
@@ -35,6 +36,7 @@ type part interface {
 	Keys(yield func(string) bool)
 	Stats() hearsay.ShardStats
 	Register(name string, op host.Operation)
+	Explain(error) error
 }
 
 // Open makes the node hold a share of the map with the given name, until [Map.Close] is called or the node leaves or stops. It returns when
@@ -47,7 +49,7 @@ type part interface {
 //
 // The map uses the metadata key "shard/NAME", topics that begin with it, and a directory below "maps" in the data directory. A node can have
 // each name open only once, and needs a MaxMessageSize of at least 512 KiB.
-// Errors: [ErrOptions], [ErrClosed], that of the context, and those of a data directory whose files cannot be opened, such as [hearsay.ErrDataFormat].
+// Errors: [ErrOptions], [ErrTaken], [ErrClosed], that of the context, and those of a data directory whose files cannot be opened, such as [hearsay.ErrDataFormat].
 func Open[V any](ctx context.Context, node *hearsay.Node, name string, opts Options[V]) (*Map[V], error) {
 	if err := check(ctx, node, opts.validate(name, true)); err != nil {
 		return nil, err
@@ -110,7 +112,7 @@ func describeOpen(verb, name string, err error) error {
 // describe adds the call to an error. It leaves out the key, which may be a secret such as a session ID.
 func (m *Map[V]) describe(call string, err error) error {
 	if err != nil {
-		return fmt.Errorf("map %q: %s: %w", m.name, call, err)
+		return fmt.Errorf("map %q: %s: %w", m.name, call, m.part.Explain(err))
 	}
 	return nil
 }
@@ -209,7 +211,7 @@ func (m *Map[V]) Update(ctx context.Context, key string, f func(value V, found b
 // WaitSettled waits until the node is ready, and this member has all keys that the reachable members can give it, with their copies. It
 // waits for no member that is not running, so some keys may still be unavailable. Use it for a readiness probe, so that a rolling restart waits
 // for each member. Once it has succeeded, it returns nil at once until the map closes, because the crash of one member must not make the
-// others unready. Errors: [ErrClosed], and that of the context.
+// others unready. Errors: [ErrTaken], [ErrClosed], and that of the context.
 func (m *Map[V]) WaitSettled(ctx context.Context) error {
 	return m.describe("wait until settled", m.part.WaitSettled(ctx))
 }

@@ -53,6 +53,9 @@ var (
 	// ErrLastCopy means that [Map.Close] has left keys without a running copy. Without a disk, they are lost. With one, they are
 	// unavailable to the members that go on, so do not delete the disk.
 	ErrLastCopy = host.ErrLastCopy
+	// ErrTaken means that agents hold a map of this name, which a program can use only with [Connect]. If the node learns that after [Open] has
+	// returned, the map closes, and its calls and [Map.WaitSettled] return this error along with [ErrClosed].
+	ErrTaken = host.ErrTaken
 )
 
 // Options configure a member's part of a map. The zero value of a field means its default. Members may have different options, as
@@ -90,7 +93,11 @@ type Options[V any] struct {
 	// concurrent callers in the cluster. Its context ends after a minute, and not with that of a caller. The result is not stored if it is
 	// an error, or if the key has been written or deleted since Load began. Of an error, callers get only the text.
 	Load func(ctx context.Context, key string) (V, bool, error)
+	// Exposed lets agents read and write the keys for their clients, as the bytes that Codec makes. They do so only while all holders
+	// of the map have set it. A client can write any bytes, so a value may then fail to decode.
+	Exposed bool
 
+	isAgent bool
 	// Tests use few shards, and disks that fail.
 	shards int
 	fs     snapshot.AppendFS
@@ -133,6 +140,7 @@ func (o Options[V]) config(name string, values coder[V]) host.Config {
 	cfg := host.Config{
 		Name: name, Shards: cmp.Or(o.shards, shardsDefault), Copies: cmp.Or(o.Copies, copiesDefault), TTL: o.TTL,
 		MaxBytes: cmp.Or(o.MaxBytes, bytesDefault), InMemory: o.InMemory, Cache: o.Cache, FS: o.fs,
+		Agent: o.isAgent, Exposed: o.Exposed,
 	}
 	if cfg.FS == nil {
 		cfg.FS, _ = snapshot.OS().(snapshot.AppendFS) // it is one

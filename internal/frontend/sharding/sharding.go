@@ -26,3 +26,14 @@ type Site struct {
 	// IsBootstrapped reports whether an operator has told the node to go on without the members that it lacks.
 	IsBootstrapped func() bool
 }
+
+// Access says whether agents may serve the keys of a map to their clients.
+type Access uint8
+
+// The kinds of access. Members that are suspected count as holders.
+const (
+	Unheld   Access = iota // there are no holders
+	Closed                 // programs hold the map, and some do not expose it
+	Exposed                // programs hold it, and all expose it
+	OfAgents               // agents hold it
+)

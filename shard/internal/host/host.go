@@ -28,6 +28,7 @@ type Config struct {
 	TTL             time.Duration
 	MaxBytes        int64
 	InMemory, Cache bool
+	Agent, Exposed  bool          // see [place.Card]
 	Merge           message.Merge // may be nil
 	Load            call.Load     // likewise
 	FS              snapshot.AppendFS
@@ -120,7 +121,7 @@ func Open(ctx context.Context, node *hearsay.Node, cfg Config) (*Host, error) {
 		return nil, err
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
-	self := place.Card{MaxBytes: cfg.MaxBytes, Cache: cfg.Cache, Disk: h.disk.identity()}
+	self := place.Card{MaxBytes: cfg.MaxBytes, Cache: cfg.Cache, Disk: h.disk.identity(), Agent: cfg.Agent, Exposed: cfg.Exposed}
 	h.roster = roster.New(h.ctx, node, cfg.Name, cfg.Shards, cfg.Copies, &self)
 	h.run = h.roster.Self().Run
 	h.Calls = call.New(h.ctx, call.Config{Node: node, Roster: h.roster, Holder: h, Merge: cfg.Merge, Load: cfg.Load, TTL: cfg.TTL})
@@ -144,6 +145,10 @@ func Open(ctx context.Context, node *hearsay.Node, cfg Config) (*Host, error) {
 	h.roster.AnswerGreetings()
 	h.answerLetters()
 	h.roster.Follow(h.onView, h.Stop)
+	if err := h.taken(); err != nil && node.Ready() == nil {
+		h.Stop()
+		return nil, err
+	}
 	go h.join()
 	go h.claimShards()
 	go h.maintain()

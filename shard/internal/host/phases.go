@@ -33,6 +33,7 @@ type life struct {
 	closing  atomic.Bool
 	closed   chan struct{} // closed when closeErr is set
 	closeErr error
+	refusal  atomic.Pointer[error] // why the member must not hold the map
 
 	stopped     chan struct{} // closed when the run has ended, and errLastSave is set
 	errLastSave error
@@ -52,6 +53,11 @@ func (h *Host) join() {
 	if h.doubts.awaitCluster() != nil {
 		return
 	}
+	if err := h.taken(); err != nil {
+		h.refuse(err)
+		return
+	}
+	go h.yieldToRival()
 	if !h.view.Load().Any(isEstablished) { // all may have stopped, and the others then bring their own shards
 		h.roster.Await(h.ledger.resting())
 	}
@@ -84,7 +90,8 @@ func (h *Host) isPlaced(v *view) bool {
 // enter moves the member on to a phase, unless it is there or further already. amend, unless it is nil, changes the card with it.
 func (h *Host) enter(next place.Phase, amend func(*place.Card)) {
 	hasEntered := h.roster.Amend(func(self *place.Card) bool {
-		if next <= self.Phase || (h.ctx.Err() != nil && next != place.Gone) {
+		isOver := h.ctx.Err() != nil || (next > place.Greeting && h.roster.View().Rival != nil)
+		if next <= self.Phase || (isOver && next != place.Gone) {
 			return false
 		}
 		if self.Phase = next; amend != nil {

@@ -65,6 +65,11 @@ type Card struct {
 	Unsure bool `json:",omitzero"`
 	// GivenUp counts how often the member has ceased to wait for others. Owners then claim their incomplete shards again.
 	GivenUp uint64 `json:",omitzero"`
+	// Agent is set if the member is an agent, and Exposed if it is a program that lets agents serve the keys.
+	Agent   bool `json:",omitzero"`
+	Exposed bool `json:",omitzero"`
+	// Since is when the run began, in Unix microseconds by the member's clock.
+	Since int64 `json:",omitzero"`
 }
 
 // Resting is a member that is expected back with its copies.
@@ -77,6 +82,14 @@ type Resting struct {
 func (c Card) Compare(other Card) int {
 	return cmp.Or(cmp.Compare(c.Epoch, other.Epoch), cmp.Compare(c.Opening, other.Opening),
 		cmp.Compare(c.Phase, other.Phase), cmp.Compare(c.Revision, other.Revision))
+}
+
+// Precedes reports whether a member had the map before another. Clocks decide only if both or neither have begun to take data.
+func (c Card) Precedes(other Card) bool {
+	if hasBegun := c.Phase >= Copying; hasBegun != (other.Phase >= Copying) {
+		return hasBegun
+	}
+	return cmp.Or(cmp.Compare(c.Since, other.Since), cmp.Compare(c.Run, other.Run)) < 0
 }
 
 // Holder returns the number by which a copy on a disk refers to the member. That of a member without a disk ends with its run.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/shard/internal/link"
 	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
@@ -33,6 +34,10 @@ type View struct {
 	Absent []place.Card
 	// Bereaved is set once some member has gone that may have had keys.
 	Bereaved bool
+	// Rival is a holder of the other kind that precedes all of this member's kind, or nil; see kinds.go.
+	Rival *place.Card
+	// Access follows from the cards of the other members.
+	Access sharding.Access
 }
 
 // Roster is one run's list of the members. It is safe for concurrent use.
@@ -47,6 +52,8 @@ type Roster struct {
 	onChange   func(*View)
 	publishing chan struct{} // a lock for the card in the metadata
 
+	keepsToExposed bool
+
 	mu       sync.Mutex
 	self     place.Card
 	cards    map[member.NodeID]heardCard
@@ -54,6 +61,7 @@ type Roster struct {
 	doubted  map[member.NodeID]uint64 // the runs that are not reachable
 	rests    map[member.NodeID]*rest
 	bereaved bool
+	rival    *place.Card // it stays once this member has made itself known
 }
 
 type heardCard struct {
@@ -93,6 +101,7 @@ func New(ctx context.Context, node *hearsay.Node, name string, shards, copies in
 	m := node.Self()
 	self.ID, self.Epoch, self.Zone = m.ID, m.Epoch, m.Zone
 	self.Opening, self.Run, self.Revision, self.Protocol = last.Opening+1, RandomID(), 1, place.Protocol
+	self.Since = time.Now().UnixMicro()
 	r.self, r.Endpoint = self, link.New(ctx, node, r.topic, self.Run, r)
 	r.view.Store(&View{Layout: place.New(shards, copies), Self: self})
 	return r
@@ -116,7 +125,9 @@ func (r *Roster) Follow(onChange func(*View), ended func()) {
 			case e.Kind == hearsay.Left && e.Member.Self:
 				return
 			case e.Kind == hearsay.MetaSet && e.Key == r.topic:
-				r.learnPublished(e.Value)
+				if c, isCard := cardIn(e.Value, e.Member.ID); isCard {
+					r.Learn(c)
+				}
 			case e.Kind == hearsay.Resync:
 				r.ReadMetadata()
 				fallthrough
@@ -189,19 +200,17 @@ func (r *Roster) Publish() {
 func (r *Roster) ReadMetadata() {
 	var cards []place.Card
 	for _, m := range r.node.Members() {
-		var c place.Card
-		if json.Unmarshal(r.node.LastMetaOf(m.ID)[r.topic], &c) == nil {
+		if c, isCard := cardIn(r.node.LastMetaOf(m.ID)[r.topic], m.ID); isCard {
 			cards = append(cards, c)
 		}
 	}
 	r.learn(cards, nil)
 }
 
-func (r *Roster) learnPublished(text []byte) {
-	var c place.Card
-	if json.Unmarshal(text, &c) == nil {
-		r.Learn(c)
-	}
+// cardIn reads the card in a member's metadata. An agent's clients can write metadata, so a card speaks only for its own member.
+func cardIn(text []byte, of member.NodeID) (c place.Card, isCard bool) {
+	err := json.Unmarshal(text, &c)
+	return c, err == nil && c.ID == of
 }
 
 // Learn adds a card that comes from its own member, unless the roster has a newer one.
@@ -294,9 +303,10 @@ func (r *Roster) refresh() {
 			delete(r.doubted, id)
 		case dropped:
 			r.doubted[id] = c.Run
-			r.bereaved = r.bereaved || place.Between(place.Copying, place.Leaving)(c.Phase)
+			r.bereaved = r.bereaved || (c.Agent == r.self.Agent && place.Between(place.Copying, place.Leaving)(c.Phase))
 		}
 	}
+	r.sift(v)
 	havePeersChanged := r.updatePeers(v.Cards)
 	epoch := r.node.Self().Epoch // it rises if the node has had to outrank an earlier run
 	if r.updateAwaits(v.Cards) || epoch != r.self.Epoch {
