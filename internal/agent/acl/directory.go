@@ -55,6 +55,8 @@ type policy struct {
 	Policy
 	rules *Rules    // nil if the record cannot be read; empty for a role
 	fixed []*policy // of the Grants of a role
+	// withMaps is set if rules lacks the rules for maps; see [Policy.GrantsMaps]. An access must also be allowed with them.
+	withMaps *Rules
 }
 
 type token struct {
@@ -158,6 +160,10 @@ func (d *Directory) setPolicy(kind, id, value string) (err error) {
 	}
 	p.fixed = p.Grants.fixed()
 	p.rules, _, err = Parse(p.Rules)
+	if !p.GrantsMaps && (err != nil || p.rules.namesMaps()) {
+		p.withMaps = p.rules
+		p.rules, err = parseWithoutMaps(p.Rules)
+	}
 	return err
 }
 
@@ -371,9 +377,11 @@ func (d *Directory) AdmitPolicy(p *Policy) (record string, warnings []string, er
 	if err := p.check(); err != nil {
 		return "", nil, err
 	}
-	if _, warnings, err = Parse(p.Rules); err != nil {
+	rules, warnings, err := Parse(p.Rules)
+	if err != nil {
 		return "", nil, err
 	}
+	p.GrantsMaps = rules.namesMaps()
 	title, builtIn := "Policy", 1
 	if p.IsRole {
 		title, builtIn = "Role", 0

@@ -31,6 +31,18 @@ var errDeep = errors.New("nested too deeply")
 //
 // The error wraps [ErrInvalid] or [ErrTooLarge].
 func Parse(text string) (rules *Rules, warnings []string, err error) {
+	return parse(text, func(field) bool { return false })
+}
+
+// parseWithoutMaps reads rules as releases up to 0.11 do, which ignore the words map and map_prefix.
+func parseWithoutMaps(text string) (*Rules, error) {
+	rules, _, err := parse(text, func(f field) bool {
+		return strings.TrimSuffix(strings.ToLower(f.name), prefixWord) == Map.String()
+	})
+	return rules, err
+}
+
+func parse(text string, skips func(field) bool) (rules *Rules, warnings []string, err error) {
 	if len(text) > RulesMax {
 		return nil, nil, fmt.Errorf("%w: the rules have %d bytes, at most %d are possible; split them into several policies", ErrTooLarge, len(text), RulesMax)
 	}
@@ -38,9 +50,13 @@ func Parse(text string) (rules *Rules, warnings []string, err error) {
 	if strings.HasPrefix(strings.TrimSpace(text), "{") {
 		read = readJSON
 	}
+	fields, err := read(text)
+	if slices.ContainsFunc(fields, skips) {
+		fields = slices.DeleteFunc(fields, skips)
+		text = "\x01" + text // other rules need another digest
+	}
 	sum := sha256.Sum256([]byte(text))
 	b := builder{rules: &Rules{digest: string(sum[:16])}}
-	fields, err := read(text)
 	for i := 0; err == nil && i < len(fields); i++ {
 		err = b.add(&fields[i])
 	}

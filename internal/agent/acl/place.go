@@ -1,6 +1,9 @@
 package acl
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // DefaultDatacenter is the datacenter of an agent that has not been given one.
 const DefaultDatacenter = "dc1"
@@ -47,8 +50,11 @@ func rightsAt(at Place, policies []*policy) Rights {
 		switch at.reachOf(p) {
 		case here:
 			sure = append(sure, p.rules)
+			if p.withMaps != nil {
+				unsure = append(unsure, p.withMaps)
+			}
 		case doubtful:
-			unsure = append(unsure, p.rules)
+			unsure = append(unsure, cmp.Or(p.withMaps, p.rules))
 		case elsewhere:
 		}
 	}

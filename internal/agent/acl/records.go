@@ -80,6 +80,9 @@ type Policy struct {
 	// Zones are the datacenters at whose agents the policy applies; none: all. See [Place].
 	Zones  []string `json:"zones,omitempty"`
 	IsRole bool     `json:"-"` // the key of its record says that
+	// GrantsMaps is set if the Rules name maps, and were written by a release that knows those words. Others have
+	// stored them as typing errors without an effect, so they may take a right, but give none.
+	GrantsMaps bool `json:"grants_maps,omitempty"`
 	Grants
 	// Created and Changed are milliseconds since 1970, which serve as indexes.
 	Created uint64 `json:"created"`

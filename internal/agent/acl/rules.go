@@ -22,13 +22,14 @@ const (
 	Event
 	Query
 	Session
+	Map
 	ACL
 	Operator
 	Keyring
 	resources
 )
 
-var resourceNames = [resources]string{"key", "service", "node", "agent", "event", "query", "session", "acl", "operator", "keyring"}
+var resourceNames = [resources]string{"key", "service", "node", "agent", "event", "query", "session", "map", "acl", "operator", "keyring"}
 
 // String returns the word of the rule language.
 func (r Resource) String() string { return resourceNames[r] }
@@ -107,6 +108,9 @@ func (r *Rules) add(resource Resource, name string, isPrefix bool, level Level) 
 		r.folded[resource].add(strings.ToLower(name), isPrefix, level)
 	}
 }
+
+// namesMaps reports whether there is a rule for maps.
+func (r *Rules) namesMaps() bool { return r.tables[Map].exact != nil }
 
 // ignoresCase reports whether lookups find a name of the resource in any case.
 func ignoresCase(r Resource) bool { return r == Service || r == Node }
