@@ -5,6 +5,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/shard/internal/call"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 )
 
@@ -40,10 +41,10 @@ func (m *Map[V]) decodeEntry(encoded message.Entry) (_ Entry[V], err error) {
 // an error when ctx does, and with [ErrClosed] when the map closes.
 func (m *Map[V]) Watch(ctx context.Context, key string) iter.Seq2[Entry[V], error] {
 	return func(yield func(Entry[V], error) bool) {
-		m.calls.Watch(ctx, key, func(encoded message.Entry, err error) bool {
+		m.calls.Watch(ctx, key, func(encoded call.Tagged, err error) bool {
 			e := Entry[V]{Key: key}
 			if err == nil {
-				e, err = m.decodeEntry(encoded)
+				e, err = m.decodeEntry(encoded.Entry)
 			}
 			return yield(e, m.describe("watch", err))
 		})

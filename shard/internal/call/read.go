@@ -62,14 +62,14 @@ func (c *Caller) resolve(key string, r replica.Record) (e message.Entry, _ error
 }
 
 // Get returns the entry of a key. A cache loads a missing key, and gives it an expiry.
-func (c *Caller) Get(ctx context.Context, key string, expiry message.Expiry) (message.Entry, error) {
+func (c *Caller) Get(ctx context.Context, key string, expiry message.Expiry) (Tagged, error) {
 	q := c.request(message.Get, key)
 	q.Flags, q.Expiry = message.Loads, expiry
 	if c.Load != nil {
 		q.Flags |= message.CanLoad
 	}
-	e, _, err := c.read(ctx, q)
-	return e, err
+	e, tag, err := c.read(ctx, q)
+	return Tagged{e, tag}, err
 }
 
 // Fill loads the key of a request, and returns the request that gives its owner the result.
@@ -112,8 +112,8 @@ func (c *Caller) load(ctx context.Context, get *message.Request, token string) (
 }
 
 // GetAll returns the entries of some keys, in their order.
-func (c *Caller) GetAll(ctx context.Context, keys []string, expiry message.Expiry) ([]message.Entry, error) {
-	entries := make([]message.Entry, len(keys))
+func (c *Caller) GetAll(ctx context.Context, keys []string, expiry message.Expiry) ([]Tagged, error) {
+	entries := make([]Tagged, len(keys))
 	return entries, pace.Each(ctx, len(keys), readsAtOnce, func(ctx context.Context, i int) (err error) {
 		entries[i], err = c.Get(ctx, keys[i], expiry)
 		return err

@@ -149,9 +149,10 @@ func (c *Caller) peek(get *message.Request) (_ message.Entry, tag string, has bo
 	return entry, record.Tag(), true
 }
 
-// commit makes an edit if the key still has the versions of a tag, and ends the turn with a token. Without an edit, it only confirms them.
-func (c *Caller) commit(ctx context.Context, get *message.Request, tag string, edit message.Edit, token uint64) outcome {
-	q := &message.Request{Op: message.Swap, Key: get.Key, Shard: get.Shard, Version: tag, Value: edit.Value, Expiry: edit.Expiry, Token: token}
+// swapOf returns the request that makes an edit if the key of another request still has the versions of a tag. Without an edit, it only
+// confirms them.
+func swapOf(of *message.Request, tag string, edit message.Edit) *message.Request {
+	q := &message.Request{Op: message.Swap, Key: of.Key, Shard: of.Shard, Version: tag, Value: edit.Value, Expiry: edit.Expiry}
 	switch edit.Action {
 	case message.Remove:
 		q.Flags = message.Removes
@@ -159,6 +160,13 @@ func (c *Caller) commit(ctx context.Context, get *message.Request, tag string, e
 		q.Op = message.Check
 	case message.Set:
 	}
+	return q
+}
+
+// commit sends such a request, which also ends the turn with a token.
+func (c *Caller) commit(ctx context.Context, get *message.Request, tag string, edit message.Edit, token uint64) outcome {
+	q := swapOf(get, tag, edit)
+	q.Token = token
 	_, uncertain, err := c.try(ctx, q)
 	if q.Op == message.Check && errors.Is(err, hearsay.ErrTooOld) {
 		var now string

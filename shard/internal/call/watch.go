@@ -30,9 +30,9 @@ type feed struct {
 
 // Watch calls yield with the entry of a key, and then with each later one that it is in time for. If the key is unavailable
 // meanwhile, yield gets the error once. Watch returns when yield returns false, ctx ends, or the map is closed.
-func (c *Caller) Watch(ctx context.Context, key string, yield func(message.Entry, error) bool) {
+func (c *Caller) Watch(ctx context.Context, key string, yield func(Tagged, error) bool) {
 	if err := checkSize(key, nil); err != nil {
-		yield(message.Entry{Key: key}, err)
+		yield(Tagged{Entry: message.Entry{Key: key}}, err)
 		return
 	}
 	s := &c.shards[c.request(message.Watch, key).Shard]
@@ -58,7 +58,7 @@ func (c *Caller) Watch(ctx context.Context, key string, yield func(message.Entry
 		if c.ctx.Err() != nil {
 			entry, err = message.Entry{Key: key}, ErrClosed
 		}
-		if ctx.Err() != nil || !yield(entry, err) || !hasNews || errors.Is(err, ErrClosed) {
+		if ctx.Err() != nil || !yield(Tagged{entry, last.tag}, err) || !hasNews || errors.Is(err, ErrClosed) {
 			return
 		}
 	}

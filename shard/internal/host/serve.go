@@ -260,18 +260,19 @@ func (h *Host) describe(c parked, found replica.Record) (message.Response, messa
 	if others == "" {
 		return r, c.reply
 	}
-	key, reply, isBasic := c.Key, c.reply, c.IsBasic
+	key, reply := c.Key, c.reply
+	isApart := !c.IsBasic && (h.cfg.Merge == nil || c.Flags&message.Apart != 0)
 	return r, func(r message.Response) {
 		if r.Status != message.OK {
 			reply(r)
 			return
 		}
-		go func() { reply(h.merged(r, key, found, isBasic)) }()
+		go func() { reply(h.merged(r, key, found, isApart)) }()
 	}
 }
 
-func (h *Host) merged(r message.Response, key string, found replica.Record, isBasic bool) message.Response {
-	if h.cfg.Merge == nil && !isBasic {
+func (h *Host) merged(r message.Response, key string, found replica.Record, isApart bool) message.Response {
+	if isApart {
 		r.Status, r.Value = message.Unmerged, string(found)
 	} else if e, err := h.resolve(key, found); err != nil {
 		return message.Response{Status: message.Unmergeable, Value: err.Error()}

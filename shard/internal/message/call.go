@@ -93,6 +93,7 @@ const (
 	Loads                     // a Get loads a missing key
 	CanLoad                   // the caller does that if the owner cannot
 	Fails                     // the Value of a Fill is the text of an error
+	Apart                     // a Get leaves concurrent values unmerged
 )
 
 // Request is a call of the map, as the owner gets it.
@@ -187,7 +188,7 @@ const (
 	Full       // with the name of the member
 	TooLarge
 	Unmergeable // with a reason
-	Unmerged    // the owner has no Merge, and the Value is the record
+	Unmerged    // the owner has no Merge or is not to use it, and the Value is the record
 	NoDisk      // the write is in effect, but too few disks work
 	Outdated    // the owner lacks a state that the caller has seen, so it deletes nothing
 	NoOperation
