@@ -41,6 +41,11 @@ var (
 	errDamaged   = errors.New("the backup is damaged")
 )
 
+// IsBad reports whether an error says that a file is no complete backup.
+func IsBad(err error) bool {
+	return errors.Is(err, errForeign) || errors.Is(err, errFormat) || errors.Is(err, errTruncated) || errors.Is(err, errDamaged)
+}
+
 // Writer writes a file. Only Close makes that complete.
 type Writer struct {
 	to    io.Writer
