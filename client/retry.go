@@ -23,7 +23,7 @@ func Retryable(err error) bool {
 		return broken || errors.Is(err, ErrUnavailable) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, context.DeadlineExceeded)
 	}
 	switch refusal.Reason {
-	case api.ReasonNotReady, api.ReasonStale, api.ReasonClosed, api.ReasonUnreachable,
+	case api.ReasonNotReady, api.ReasonStale, api.ReasonClosed, api.ReasonUnreachable, api.ReasonUnavailable,
 		api.ReasonConnections, api.ReasonBackpressure, api.ReasonTimeout, api.ReasonInternal:
 		return true
 	case "": // a proxy has answered in the agent's place

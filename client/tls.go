@@ -60,7 +60,7 @@ func (o Options) httpClient(dial func(ctx context.Context, network, addr string)
 	return &http.Client{
 		Transport: dialer.Transport(&http.Transport{
 			IdleConnTimeout:       50 * time.Second, // many proxies close after a minute
-			MaxIdleConnsPerHost:   4,
+			MaxIdleConnsPerHost:   64,               // concurrent calls of a map would otherwise use up the local ports
 			ForceAttemptHTTP2:     true,
 			HTTP2:                 &http.HTTP2Config{SendPingTimeout: pingAfter},
 			ExpectContinueTimeout: time.Second,

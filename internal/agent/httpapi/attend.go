@@ -286,11 +286,14 @@ func clientOf(r *http.Request) string {
 }
 
 // auditedPath returns a path for the audit log. It cuts those for tokens, where clients put secrets:
-// old ones by design, others by mistake.
+// old ones by design, others by mistake. It also leaves out the key of a map, which may be a secret such as a session ID.
 func auditedPath(path string) string {
 	const most = 1024
 	if strings.HasPrefix(path, api.ACLPath) {
 		path = endpointOf(path)
+	}
+	if before, _, hasKey := strings.Cut(path, "/keys/"); hasKey && strings.HasPrefix(path, api.MapsPath) {
+		path = before + "/keys/"
 	}
 	return path[:min(len(path), most)]
 }

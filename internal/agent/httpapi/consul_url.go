@@ -29,7 +29,7 @@ func (s *Server) mendURL(next http.Handler) http.Handler {
 			}
 			r = mended
 		}
-		next.ServeHTTP(w, r)
+		next.ServeHTTP(w, withLiteralMapKey(r))
 	})
 }
 

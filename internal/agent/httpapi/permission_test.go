@@ -70,6 +70,10 @@ var demands = []demand{
 	{"service write files", "", []string{`PUT catalog/register {"Node": "nas", "Address": "10.0.0.9", "Check": {"Name": "up", "ServiceID": "files", "Status": "passing"}}`}},
 	{"node write nas, service write files", "", []string{`PUT catalog/register {"Node": "nas", "Address": "10.0.0.9", "Check": {"Name": "up", "Status": "passing"}}`}},
 	{"node write nas", "", []string{`PUT catalog/deregister {"Node": "nas"}`}},
+	{"map read carts", "", []string{"GET hearsay/maps/carts/keys/k", "GET hearsay/maps/carts/keys", "GET hearsay/maps/carts/backup"}},
+	{"map write carts", "", []string{
+		"PUT hearsay/maps/carts/keys/k", "DELETE hearsay/maps/carts/keys/k", "PUT hearsay/maps/carts/keys", "DELETE hearsay/maps/carts/keys", "PUT hearsay/maps/carts/restore",
+	}},
 	{"event write deploy", "", []string{"PUT event/fire/deploy", "PUT hearsay/messages/deploy"}},
 	{"event read deploy", "deploy", []string{"GET event/list", "GET hearsay/events?recent&kind=message"}},
 	{"query write load", "", []string{`POST hearsay/query {"topic": "load", "timeout_seconds": 0.01}`}},
@@ -120,7 +124,7 @@ func ruleOf(right string) (gives, withholds string) {
 
 // allBut returns rules that allow everything except what one rule withholds.
 func allBut(withholds string) string {
-	for _, word := range strings.Fields("key service node agent event query") {
+	for _, word := range strings.Fields("key service node agent event query map") {
 		withholds += word + `_prefix "" { policy = "write" }` + "\n"
 	}
 	for _, word := range strings.Fields("acl operator keyring") {
@@ -246,7 +250,7 @@ func (a *ruled) patternOf(method, target string) string {
 		return e.method + " " + e.path
 	}
 	_, pattern := a.server.mux.Handler(r)
-	return pattern
+	return strings.Replace(pattern, "...}", "}", 1)
 }
 
 // talkative is a node that is always asked two questions.

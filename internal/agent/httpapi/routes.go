@@ -33,6 +33,9 @@ func (s *Server) routes() {
 	for _, e := range slices.Concat(own, s.otherEndpoints()) {
 		serve := func(w http.ResponseWriter, r *http.Request) error { return s.handle(&e, w, r) }
 		pattern := strings.TrimSpace(e.method + " " + e.path)
+		if e.path == mapKeyPath {
+			pattern = strings.Replace(pattern, "{key}", "{key...}", 1)
+		}
 		s.patterns[pattern] = &e
 		s.mux.Handle(pattern, handler(serve))
 	}
@@ -46,6 +49,8 @@ func (s *Server) otherEndpoints() []endpoint {
 	all := []endpoint{
 		{method: "PUT", path: api.Prefix + "meta/{$}", serve: noKey, needs: selfWrite},
 		{method: "DELETE", path: api.Prefix + "meta/{$}", serve: noKey, needs: selfWrite},
+		{method: "PUT", path: mapKeysPath, serve: noKey, needs: mapWrite},
+		{method: "DELETE", path: mapKeysPath, serve: noKey, needs: mapWrite},
 		{method: "GET", path: "/metrics", serve: serving(s.cfg.Metrics), needs: agentRead, from: diagnosis},
 		{method: "GET", path: ui.Path, serve: serving(ui.Handler()), needs: anyone, from: diagnosis},
 		{method: "GET", path: "/{$}", serve: serving(http.RedirectHandler(ui.Path, http.StatusTemporaryRedirect)), needs: anyone, from: diagnosis},

@@ -1,0 +1,188 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
+)
+
+// mapWait is how long one request of a watch waits. Proxies drop connections that are idle for a minute.
+const mapWait = 50 * time.Second
+
+// Map has the calls for the keys of one sharded map. Agents must hold that, or all its programs must have opened it with Exposed.
+//
+// The reason of an error is [api.ReasonUnavailable] if the members that have a key are out of reach. A failed write has had no effect
+// if its error is an [Error] that has a Reason and is not Uncertain.
+type Map struct {
+	c    *Client
+	path string
+}
+
+// Map returns the calls for the map with a name. It does not contact the agent.
+func (c *Client) Map(name string) Map { return Map{c, api.MapsPath + segment(name)} }
+
+// MapTerms are the conditions of a write to a map. If they do not hold, the reason of the error is [api.ReasonPrecondition].
+// They make no lock, because both sides of a partition can accept a write.
+type MapTerms struct {
+	TTL      time.Duration // of the new value; 0 means that of the map
+	IfMatch  string        // the ETag that the key must still have, or "*" for any
+	IfAbsent bool          // the key must not exist
+}
+
+func (m Map) keyPath(key string, q url.Values) string {
+	return withQuery(m.path+"/keys/"+segment(key), q)
+}
+
+// Get returns the entry of a key. The reason of the error is [api.ReasonUnknownKey] if there is none.
+func (m Map) Get(ctx context.Context, key string) (api.MapEntry, error) {
+	return m.c.mapEntry(ctx, key, m.keyPath(key, nil))
+}
+
+func (c *Client) mapEntry(ctx context.Context, key, path string) (api.MapEntry, error) {
+	resp, err := c.send(ctx, http.MethodGet, path, nil)
+	if err != nil {
+		return api.MapEntry{}, err
+	}
+	defer resp.Body.Close()
+	value, err := io.ReadAll(io.LimitReader(resp.Body, answerMax))
+	if err != nil {
+		return api.MapEntry{}, fmt.Errorf("read value: %w", err)
+	}
+	e := api.MapEntry{Key: api.Bytes(key), Value: value, ETag: resp.Header.Get("ETag")}
+	e.Expires, _ = time.Parse(time.RFC3339Nano, resp.Header.Get(api.ExpiresHeader)) // zero without the header
+	e.Concurrent, _ = strconv.Atoi(resp.Header.Get(api.ConcurrentHeader))           // likewise
+	return e, nil
+}
+
+// Values is [Map.Get] for all values of a key that were written concurrently, the latest first. The next write replaces them all.
+func (m Map) Values(ctx context.Context, key string) ([]api.MapEntry, error) {
+	return ask[[]api.MapEntry](ctx, m.c, http.MethodGet, m.keyPath(key, url.Values{"all": {""}}), nil)
+}
+
+// Put sets the value of a key, and returns its new ETag. The reason of the error is [api.ReasonMapFull] if there is no room.
+func (m Map) Put(ctx context.Context, key string, value []byte, terms MapTerms) (etag string, _ error) {
+	q := make(url.Values)
+	if terms.TTL != 0 {
+		q.Set("ttl", terms.TTL.String())
+	}
+	resp, err := m.c.on(terms).send(ctx, http.MethodPut, m.keyPath(key, q), rawBody(value))
+	if err != nil {
+		return "", err
+	}
+	return resp.Header.Get("ETag"), discard(resp)
+}
+
+// Delete deletes a key. It is no error if there is none, unless the terms ask for one.
+func (m Map) Delete(ctx context.Context, key string, terms MapTerms) error {
+	return m.c.on(terms).call(ctx, http.MethodDelete, m.keyPath(key, nil), nil, nil)
+}
+
+// on returns a client whose requests have the conditions of some terms.
+func (c *Client) on(terms MapTerms) *Client {
+	conditional := *c
+	conditional.ifMatch = terms.IfMatch
+	if terms.IfAbsent {
+		conditional.ifNoneMatch = "*"
+	}
+	return &conditional
+}
+
+// Watch yields the present entry of a key, and then each later one that it is in time for. The entry of a key that does not exist is
+// Missing. The sequence ends with an error, such as that of the context or that of an agent which restarts.
+func (m Map) Watch(ctx context.Context, key string) iter.Seq2[api.MapEntry, error] {
+	return func(yield func(api.MapEntry, error) bool) {
+		conditional, path := *m.c, m.keyPath(key, nil)
+		waitPath := m.keyPath(key, url.Values{"wait": {mapWait.String()}})
+		for ; ; path = waitPath {
+			e, err := conditional.mapEntry(ctx, key, path)
+			if ReasonOf(err) == api.ReasonUnknownKey {
+				e, err = api.MapEntry{Key: api.Bytes(key), Missing: true}, nil
+			}
+			refusal, isRefused := errors.AsType[*Error](err)
+			isUnchanged := (isRefused && refusal.Status == http.StatusNotModified) || (err == nil && e.ETag == conditional.ifNoneMatch)
+			if isUnchanged && path == waitPath {
+				continue
+			}
+			if !yield(e, err) || err != nil {
+				return
+			}
+			conditional.ifNoneMatch = e.ETag
+		}
+	}
+}
+
+// All yields the entries whose keys begin with a prefix, in no particular order. They are no snapshot of one moment. If they are
+// incomplete, the sequence ends with an error.
+func (m Map) All(ctx context.Context, prefix string) iter.Seq2[api.MapEntry, error] {
+	return m.list(ctx, url.Values{"prefix": {prefix}})
+}
+
+// Keys is [Map.All] without the values.
+func (m Map) Keys(ctx context.Context, prefix string) iter.Seq2[api.MapEntry, error] {
+	return m.list(ctx, url.Values{"prefix": {prefix}, "keys-only": {""}})
+}
+
+func (m Map) list(ctx context.Context, q url.Values) iter.Seq2[api.MapEntry, error] {
+	return func(yield func(api.MapEntry, error) bool) {
+		resp, err := m.c.send(ctx, http.MethodGet, withQuery(m.path+"/keys", q), nil)
+		if err == nil {
+			defer resp.Body.Close()
+			err = readListing(resp.Body, func(e api.MapEntry) bool { return yield(e, nil) })
+		}
+		if err != nil {
+			yield(api.MapEntry{}, err)
+		}
+	}
+}
+
+func readListing(from io.Reader, yield func(api.MapEntry) bool) error {
+	for lines := json.NewDecoder(from); ; {
+		var line struct {
+			api.MapEntry
+			api.MapListEnd
+		}
+		switch err := lines.Decode(&line); {
+		case errors.Is(err, io.EOF):
+			return fmt.Errorf("the listing is incomplete: %w", io.ErrUnexpectedEOF)
+		case err != nil:
+			return fmt.Errorf("the listing is incomplete: %w", err)
+		case line.Complete:
+			return nil
+		case line.Key == nil:
+			return &Error{Status: http.StatusServiceUnavailable, Reason: line.Reason, Message: "the listing is incomplete: " + line.Error}
+		case !yield(line.MapEntry):
+			return nil
+		}
+	}
+}
+
+// Backup writes all keys with their values and expiry times, in the format of package shard. It fails if some are unavailable.
+func (m Map) Backup(ctx context.Context, to io.Writer) error {
+	resp, err := m.c.send(ctx, http.MethodGet, m.path+"/backup", nil)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if _, err = io.Copy(to, resp.Body); err != nil {
+		return fmt.Errorf("backup: %w", err)
+	}
+	return nil
+}
+
+// Restore writes the keys of a backup while it reads that, and leaves other keys alone. If it fails, it can be repeated.
+func (m Map) Restore(ctx context.Context, from io.Reader) error {
+	resp, err := m.c.exchange(ctx, http.MethodPut, m.path+"/restore", "application/octet-stream", io.NopCloser(from))
+	if err != nil {
+		return err
+	}
+	return discard(resp)
+}

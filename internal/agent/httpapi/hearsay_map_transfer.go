@@ -1,0 +1,100 @@
+package httpapi
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/pace"
+	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
+	"github.com/hearsay-gossip/hearsay/shard"
+)
+
+// checkShards fails if a shard of a map is unavailable, while the answer can still have a status for that.
+func checkShards(r *http.Request, m maps.Map) error {
+	ctx, cancel := context.WithTimeout(r.Context(), mapPatience)
+	defer cancel()
+	_, err := m.Len(ctx)
+	return err
+}
+
+// list writes the entries whose keys begin with ?prefix=, one a line, and then an [api.MapListEnd].
+func (*hearsayMapKeys) list(w http.ResponseWriter, r *http.Request, m maps.Map) error {
+	q := r.URL.Query()
+	keysOnly, err := flagOf(q, "keys-only")
+	if err != nil {
+		return err
+	}
+	if err := checkShards(r, m); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/x-ndjson")
+	if r.Method == http.MethodHead {
+		return nil
+	}
+	out := bufio.NewWriterSize(w, pace.PartMax)
+	lines, end := json.NewEncoder(out), api.MapListEnd{Complete: true}
+	for e, err := range m.All(r.Context(), q.Get("prefix")) {
+		if err != nil {
+			refused := mapRefusal(err)
+			end.Complete, end.Error, end.Reason = false, refused.Problem.Error, refused.Reason
+			break
+		}
+		if keysOnly {
+			e.Value = nil
+		}
+		if isGone := lines.Encode(maps.EntryOf(e)) != nil; isGone {
+			return nil
+		}
+		end.Count++
+	}
+	if lines.Encode(end) == nil {
+		_ = out.Flush() // an error means that the client is gone
+	}
+	return nil
+}
+
+// backup writes the file of [shard.Map.Backup]. If that fails on the way, it breaks the connection, so that no client takes the part for the whole.
+func (*hearsayMapKeys) backup(w http.ResponseWriter, r *http.Request, m maps.Map) error {
+	if err := checkShards(r, m); err != nil {
+		return err
+	}
+	asDownload(w.Header())
+	if r.Method == http.MethodHead {
+		return nil
+	}
+	out := &notingWriter{Writer: w}
+	err := m.Backup(r.Context(), out)
+	if err != nil && out.hasWritten {
+		panic(http.ErrAbortHandler)
+	}
+	return err
+}
+
+type notingWriter struct {
+	io.Writer
+	hasWritten bool
+}
+
+// Write implements io.Writer.
+func (w *notingWriter) Write(b []byte) (int, error) {
+	n, err := w.Writer.Write(b)
+	w.hasWritten = w.hasWritten || n > 0
+	return n, err
+}
+
+// restore writes the keys of the backup in the body while it reads that.
+func (*hearsayMapKeys) restore(w http.ResponseWriter, r *http.Request, m maps.Map) error {
+	if err := m.Restore(r.Context(), r.Body); err != nil {
+		return partialRestore{err}
+	}
+	return ok(w, struct{}{})
+}
+
+// partialRestore is the error of a restore, whose text says how many keys it has written.
+type partialRestore struct{ error }
+
+func (e partialRestore) Unwrap() []error { return []error{e.error, shard.ErrUncertain} }
