@@ -187,3 +187,43 @@ func TestCacheKeepsKeysThatAreReadOften(t *testing.T) {
 		}
 	})
 }
+
+func TestLoadThatHangsIsGivenUp(t *testing.T) {
+	var loads atomic.Int64
+	opts := shard.Options[string]{Cache: true, Load: func(context.Context, string) (string, bool, error) {
+		if loads.Add(1) == 1 {
+			time.Sleep(5 * time.Minute)
+		}
+		return "v", true, nil
+	}}
+	withFleet(t, 1, opts, func(t *testing.T, f *fleet) {
+		_, _, err := f.at(0).Get(t.Context(), "k")
+		wantError(t, err, shard.ErrUnavailable, false)
+		if took := elapsed(func() { f.expect(0, "k", "v") }); took > 5*time.Second {
+			t.Errorf("the next read has taken %v", took)
+		}
+		time.Sleep(5 * time.Minute)
+	})
+}
+
+func TestJoiningMemberOfACacheServesNoValueWhoseDeletionItMissed(t *testing.T) {
+	withFleet(t, 1, shard.Options[string]{Cache: true, Copies: 1}, func(t *testing.T, f *fleet) {
+		const keys = 20
+		f.fill(keys, "old")
+		f.SetLatency(20 * time.Millisecond)
+		f.Add()
+		for f.at(1) == nil || f.at(1).Stats().Keys == 0 {
+			time.Sleep(time.Millisecond)
+		}
+		f.Partition([]int{0})
+		for k := range keys {
+			f.remove(0, fmt.Sprint(k))
+		}
+		f.Crash(0)
+		f.Heal()
+		f.settle()
+		for k := range keys {
+			f.expect(1, fmt.Sprint(k), "")
+		}
+	})
+}

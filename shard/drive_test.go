@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -266,7 +265,7 @@ func (s *story) diskFault() {
 	s.calm()
 	s.burst()
 	i := s.pick()
-	switch kind := s.random.IntN(8); kind {
+	switch kind := s.random.IntN(10); kind {
 	case 0:
 		s.t.Logf("full disk at n%d", i)
 		s.disk(i).fill()
@@ -292,15 +291,34 @@ func (s *story) diskFault() {
 		}
 		s.start(i)
 		s.calm()
+	case 8, 9: // members come and go while one cannot save that
+		s.t.Logf("full disk at n%d, before others change", i)
+		s.disk(i).fill()
+		s.burst()
+		time.Sleep(time.Second)
+		s.outages.Add(1) // writes may lack a second disk
+		for _, other := range s.others(i)[:s.random.IntN(len(s.Running())-1)] {
+			s.stop(other)
+			s.stopping.Wait()
+			s.burst()
+		}
+		if s.random.IntN(2) == 0 {
+			s.t.Logf("add n%d", s.Add())
+		}
+		s.settle()
+		s.burst()
+		s.pause(40)
+		s.outage(6)
+		s.outages.Add(1)
 	default:
+		s.outages.Add(1)
 		s.outage(kind)
+		s.outages.Add(1)
 	}
 }
 
 // outage stops all members in one of several ways, and starts them again one by one.
 func (s *story) outage(kind int) {
-	s.outages.Add(1)
-	defer s.outages.Add(1)
 	running := s.shuffled()
 	if kind < 6 {
 		s.t.Logf("stop all of %v, in turn: %t", running, kind == 4)
@@ -317,8 +335,7 @@ func (s *story) outage(kind int) {
 		s.markCrashed(running...)
 		s.cutPower(running...)
 	}
-	s.random.Shuffle(len(running), func(a, b int) { running[a], running[b] = running[b], running[a] })
-	for _, i := range slices.Backward(running) {
+	for _, i := range s.random.Perm(s.Len()) {
 		s.t.Logf("start n%d", i)
 		s.start(i)
 		time.Sleep([]time.Duration{0, 0, time.Second, 35 * time.Second}[s.random.IntN(4)])

@@ -49,6 +49,9 @@ func newFleet(t *testing.T, cluster hearsaytest.Options, options func(i int) sha
 		}
 		adder := m.Op("add", func(e *shard.Edit[string], word string) (string, error) {
 			e.Set(e.Value + " " + word)
+			if word == "" {
+				e.Delete()
+			}
 			return e.Value, nil
 		})
 		f.mu.Lock()
@@ -83,7 +86,7 @@ func (f *fleet) at(i int) *shard.Map[string] {
 	return f.maps[i]
 }
 
-// adder returns an operation that does what [adding] does.
+// adder returns an operation that does what [adding] does. An empty word makes it delete the key.
 func (f *fleet) adder(i int) shard.Op[string, string] {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -164,8 +164,8 @@ func (m *Map[V]) Put(ctx context.Context, key string, value V) error {
 	return m.describe("put", err)
 }
 
-// Delete removes a key, if it exists. Errors: [ErrUnavailable], [ErrTooLarge], [ErrClosed], and that of the context. See also
-// [ErrUncertain].
+// Delete removes a key, if it exists. Errors: [ErrUnavailable], [ErrTooLarge], [ErrClosed], and that of the context. It fails with
+// [ErrFull] only while the key has a single running copy, because no other member has room for it. See also [ErrUncertain].
 func (m *Map[V]) Delete(ctx context.Context, key string) error {
 	return m.describe("delete", m.calls.Delete(ctx, key))
 }

@@ -104,7 +104,7 @@ func (o *operation[V, A, R]) run(old message.Entry, encoded []byte, expiry messa
 		result, err = coder[R]{}.encode(answer)
 	}
 	if err == nil && len(result) > ResultMax {
-		err = errOwnSize
+		err = fmt.Errorf("%w: %d bytes, want at most %d", errOwnSize, len(result), ResultMax)
 	}
 	if edit.Action = e.action; err == nil && e.action == message.Set {
 		edit.Expiry = cmp.Or(e.until, expiry)

@@ -251,3 +251,42 @@ func TestAnAbandonedAttemptOfAnUpdateDoesNotUndoADeletion(t *testing.T) {
 		})
 	}
 }
+
+func TestRetriedOperationKeepsTheWritesBeforeItsSecondRun(t *testing.T) {
+	withFleet(t, 3, shard.Options[string]{Merge: union}, func(t *testing.T, f *fleet) {
+		key := f.keyAt(0, 1)
+		f.put(0, key, "base")
+		var ops [3]shard.Op[string, string]
+		for i := range ops {
+			ops[i] = f.at(i).Op("cut", func(e *shard.Edit[string], word string) (string, error) {
+				if i == 0 {
+					f.Partition([]int{0})
+				}
+				e.Set(e.Value + " " + word)
+				return e.Value, nil
+			})
+		}
+		f.SetLatency(100*time.Millisecond, 2)
+		together([]int{1, 2}, func(i int) {
+			var err error
+			if i == 2 {
+				_, err = ops[2].Call(t.Context(), key, "x")
+			} else {
+				for f.at(1).Locate(key)[0] != f.Node(1).Self().ID {
+					time.Sleep(time.Millisecond)
+				}
+				_, err = f.adder(1).Call(t.Context(), key, "w")
+			}
+			if err != nil {
+				t.Error(err)
+			}
+		})
+		f.Heal()
+		time.Sleep(time.Minute)
+		f.settle()
+		value, _, err := f.at(1).Get(t.Context(), key)
+		if union(value, "") != "base w x" || err != nil {
+			t.Errorf("the key is %q, %v", value, err)
+		}
+	})
+}

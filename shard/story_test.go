@@ -75,6 +75,7 @@ type story struct {
 
 	outages  atomic.Int64 // counts the beginnings and ends of stops of all members
 	wasCut   bool         // all members have lost power, so writes that had failed may have returned late
+	expiry   time.Time    // of the last brief key
 	oldDisks map[int]*snapshottest.Disk
 	watched  sync.Map    // the last entry of watchedKey at each node
 	wentBack atomic.Bool // a watch has lost a word
@@ -166,6 +167,12 @@ func (s *story) play() {
 		s.do(s.pick(), call{kind: put, key: fmt.Sprint("idle", k), word: "idle"})
 	}
 	s.settle()
+	for k := range idleKeys / 4 {
+		if err := s.at(s.pick()).On(shard.Terms{TTL: briefTTL}).Put(s.t.Context(), fmt.Sprint("brief", k), "brief"); err != nil {
+			s.t.Error(err)
+		}
+	}
+	s.expiry = time.Now().Add(briefTTL)
 	s.keepOldDisks()
 	ctx, stop := context.WithCancel(context.Background())
 	var calling sync.WaitGroup
@@ -376,7 +383,9 @@ func (s *story) runClient(ctx context.Context, c int, random *rand.Rand) {
 		switch {
 		case len(running) == 0:
 		case random.IntN(60) == 0:
-			s.listIdle(running[random.IntN(len(running))])
+			s.listIdle(running[random.IntN(len(running))], random.IntN(3))
+		case random.IntN(60) == 0:
+			s.checkExpired(running[random.IntN(len(running))])
 		default:
 			s.do(running[random.IntN(len(running))], next)
 		}
@@ -414,7 +423,11 @@ func (s *story) do(i int, c call) {
 		case operate:
 			r.value, r.err = adder.Call(ctx, c.key, c.word)
 		case remove:
-			r.err = m.Delete(ctx, c.key)
+			if strings.HasSuffix(c.word, "0") {
+				_, r.err = adder.Call(ctx, c.key, "")
+			} else {
+				r.err = m.Delete(ctx, c.key)
+			}
 		}
 		_, hasEnded := s.ended.Load(lifeOf(node.Self()))
 		metOutage := outages%2 == 1 || outages != s.outages.Load()
@@ -423,27 +436,60 @@ func (s *story) do(i int, c call) {
 	})
 }
 
-// listIdle lists the idle keys, and records a read of each.
-func (s *story) listIdle(i int) {
+// listIdle lists the idle keys in one of three ways, and records a read of each.
+func (s *story) listIdle(i, way int) {
 	m := s.at(i)
 	if m == nil {
 		return
 	}
 	ctx, cancel := s.limit()
 	defer cancel()
-	began, listed := s.clock.Add(1), map[string]string{}
-	for e, err := range m.All(ctx, "idle") {
+	var keys []string
+	for k := range idleKeys {
+		keys = append(keys, fmt.Sprint("idle", k))
+	}
+	began := s.clock.Add(1)
+	var listed map[string]string
+	var err error
+	if way == 0 {
+		listed, err = m.GetAll(ctx, keys)
+	} else {
+		listed, err = s.list(ctx, m, []string{"idle", ""}[way-1])
+	}
+	if err != nil {
+		return
+	}
+	for _, key := range keys {
+		s.add(event{call: call{kind: get, key: key}, result: result{value: listed[key]}, began: began})
+	}
+}
+
+func (s *story) list(ctx context.Context, m *shard.Map[string], prefix string) (map[string]string, error) {
+	listed := map[string]string{}
+	for e, err := range m.All(ctx, prefix) {
 		if err != nil {
-			return
+			return nil, err
 		}
 		if _, twice := listed[e.Key]; twice {
 			s.t.Errorf("All yields %s twice", e.Key)
 		}
 		listed[e.Key] = e.Value
 	}
-	for k := range idleKeys {
-		key := fmt.Sprint("idle", k)
-		s.add(event{call: call{kind: get, key: key}, result: result{value: listed[key]}, began: began})
+	return listed, nil
+}
+
+// briefTTL is that of keys which are written at the start, and expire among the faults.
+const briefTTL = 3 * time.Second
+
+// checkExpired checks that keys stay gone once they have expired.
+func (s *story) checkExpired(i int) {
+	if m := s.at(i); m != nil {
+		ctx, cancel := s.limit()
+		defer cancel()
+		began := time.Now()
+		if listed, _ := s.list(ctx, m, "brief"); len(listed) > 0 && began.After(s.expiry) { // an error says nothing about the keys
+			s.t.Errorf("n%d lists %v after their expiry", i, listed)
+		}
 	}
 }
 
@@ -512,6 +558,9 @@ func (s *story) checkCopies() {
 	slices.Sort(existing)
 	if !slices.Equal(listed, existing) {
 		s.t.Errorf("the members list %v, want %v", listed, existing)
+	}
+	if n, err := s.at(s.pick()).Len(s.t.Context()); n != len(existing) || err != nil {
+		s.t.Errorf("Len = %d, %v; want %d", n, err, len(existing))
 	}
 	if have != want || want < 2*len(existing) {
 		s.t.Errorf("%d keys have %d copies, want %d", len(existing), have, want)

@@ -213,6 +213,9 @@ func (c *Caller) retry(ctx context.Context, q *message.Request) (_ message.Respo
 		if err != nil {
 			return message.Response{}, uncertain, c.blame(owner, err)
 		}
+		if q.Op == message.Run {
+			q.Patience = patienceOf(ctx)
+		}
 		owner = view.Peers[view.Owner(q.Shard)]
 		r := c.attempt(ctx, owner, q, message.CallTimeout-waited, pause > 0)
 		if r.Status == message.Conflict && uncertain && q.Op == message.Swap {
@@ -229,6 +232,13 @@ func (c *Caller) retry(ctx context.Context, q *message.Request) (_ message.Respo
 		uncertain = uncertain || (r.Status == message.Interrupted && q.Op.Writes())
 		pause.Wait(ctx, c.ctx.Done())
 	}
+}
+
+func patienceOf(ctx context.Context) time.Duration {
+	if deadline, has := ctx.Deadline(); has {
+		return max(time.Until(deadline), 1)
+	}
+	return 0
 }
 
 // blame adds what a call has waited for to its error.

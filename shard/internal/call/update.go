@@ -196,6 +196,7 @@ func (c *Caller) lineUp(ctx context.Context, get *message.Request, f Change, isS
 		select {
 		case entry := <-me.entry:
 			edit, errOwn = f(entry)
+			edit.Value = slices.Clone(edit.Value) // the turn may outlast this call
 			me.edit <- edit
 		case o := <-me.outcome:
 			if edit.Action == message.Leave { // the failure is not that of this caller's write

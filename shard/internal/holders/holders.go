@@ -4,8 +4,8 @@
 // A copy from a disk may be outdated, since others may have gone on while its member was down. Two facts on the disks bound that:
 //
 //   - Each copy names the holders that may have a later state. A follower names its owner, and an owner names its followers. A
-//     member that grants a claim adds the claimant. If all holders that can be reached through these names are back, nobody else
-//     has served the shard.
+//     member that grants a claim adds the claimant, and a follower adds the other followers while its owner's disk does not work. If all
+//     holders that can be reached through these names are back, nobody else has served the shard.
 //   - Each member has a [List] of the others that have disks. A write is acknowledged on two disks, so if only one listed member is
 //     absent, the others have all writes. That does not hold if the absent member was the only one left, which the list notes.
 //

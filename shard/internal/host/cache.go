@@ -100,6 +100,7 @@ type load struct {
 	key     string
 	token   uint64
 	callers []parked
+	began   tick
 	lent    tick // when a caller was last told to fetch the key; 0 if this member does that
 }
 
@@ -124,7 +125,7 @@ func (l *lead) load(c parked) bool {
 	if l.loads.byKey == nil {
 		l.loads = loads{map[uint64]*load{}, map[string]*load{}}
 	}
-	running = &load{key: c.Key, token: roster.RandomID()}
+	running = &load{key: c.Key, token: roster.RandomID(), began: c.since}
 	l.loads.byToken[running.token], l.loads.byKey[c.Key] = running, running
 	if h.cfg.Load == nil {
 		running.lent = c.since
@@ -177,6 +178,10 @@ func (l *lead) endLoad(running *load) {
 // reviewLoads has another caller fetch each key whose loader has been silent, and gives up the loads that nobody will finish.
 func (l *lead) reviewLoads(now tick) {
 	for _, running := range l.loads.byToken {
+		if running.lent == 0 && now-running.began > callTicks { // Load ignores its context, so the callers start another
+			l.endLoad(running)
+			turnAway(running.callers, everybody)
+		}
 		if running.lent == 0 || now-running.lent < lendPatience {
 			continue
 		}

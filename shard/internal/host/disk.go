@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
@@ -18,6 +19,8 @@ type disk struct {
 	progress
 	host *Host
 	id   uint64 // see [holders.Holder]
+
+	hasCopy atomic.Bool // the files have had a complete copy before they named another holder
 }
 
 // openDisk gives a host that does not run yet its disk and the copies from there, unless it is to have none.
@@ -53,6 +56,9 @@ func openDisk(ctx context.Context, h *Host) error {
 		}
 		if former != 0 && !slices.Contains(s.note.Next, former) {
 			s.setNote(s.note.Complete, append(s.note.Next, former))
+		}
+		if s.note.Complete {
+			h.disk.hasCopy.Store(true)
 		}
 		s.account()
 	}
@@ -130,6 +136,12 @@ func (d *disk) health() (place.Health, error) {
 		return place.Working, nil
 	}
 	return d.Health()
+}
+
+// isUnaware reports whether the files have copies, and name no other holder.
+func (d *disk) isUnaware() bool {
+	saved := d.SavedHeader()
+	return saved.Format != 0 && d.hasCopy.Load() && !slices.ContainsFunc(saved.Holders, func(h holders.Holder) bool { return !h.Behind })
 }
 
 func (d *disk) logHealth(before, now place.Health, err error) {

@@ -38,6 +38,7 @@ func (s *shard) follow(owner place.Card, o message.Offer, state *replica.Replica
 	}
 	s.dropSalvage()
 	s.setNote(wasComplete, next)
+	s.noteHomes()
 	s.complete = o.Complete
 	return message.Accepted
 }

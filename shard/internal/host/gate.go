@@ -14,12 +14,13 @@ import (
 // gate holds back the writers of one key, while a member has its turn or an operation runs. They pass in the order of their arrival.
 type gate struct {
 	queue []parked
+	bytes int         // of the queue
 	turn  uint64      // the token of the turn; 0 for an operation
 	timer *time.Timer // ends the turn
 }
 
-// queueMax bounds the calls at one gate. Further callers try again later.
-const queueMax = 1 << 14
+// queueMax and queueBytes bound the calls at one gate. Further callers try again later.
+const queueMax, queueBytes = 1 << 14, 16 << 20
 
 func (g *gate) stopTimer() {
 	if g.timer != nil {
@@ -34,8 +35,11 @@ func (l *lead) holdBack(c parked) bool {
 	switch {
 	case g == nil, !needsKey, c.Token != 0 && c.Token == g.turn:
 		return false
-	case len(g.queue) < queueMax:
-		g.queue = append(g.queue, c.keep())
+	case len(g.queue) < queueMax && g.bytes < queueBytes:
+		if c.Patience > 0 && c.deadline.IsZero() {
+			c.deadline = time.Now().Add(c.Patience)
+		}
+		g.queue, g.bytes = append(g.queue, c.keep()), g.bytes+c.Size()
 	default:
 		c.refuse(message.Moved, "")
 	}
@@ -54,9 +58,14 @@ func (l *lead) open(key string, g *gate) {
 	g.stopTimer()
 	delete(l.gates, key)
 	for i, c := range g.queue {
+		g.bytes -= c.Size()
+		if !c.deadline.IsZero() && time.Now().After(c.deadline) { // running it would only delay those who still wait
+			c.refuse(message.Moved, "")
+			continue
+		}
 		l.serve(c) // the lead may have ended with the call before
 		if next := l.gates[key]; next != nil && l.lead == l {
-			next.queue = g.queue[i+1:]
+			next.queue, next.bytes = g.queue[i+1:], g.bytes
 			clear(g.queue[:i+1])
 			return
 		}
@@ -98,14 +107,12 @@ type Operation func(e message.Entry, argument []byte, expiry message.Expiry) (_ 
 // Register makes this member run an operation under a name, in place of any earlier one.
 func (h *Host) Register(name string, op Operation) { h.operations.Store(name, op) }
 
-// resultMark precedes the result in a receipt, so that an empty result differs from a missing one.
-const resultMark = "="
-
 func responseOf(receiptResult string) message.Response {
 	if receiptResult == "" {
 		return message.Response{Status: message.ResultLost}
 	}
-	return message.Response{Value: receiptResult[len(resultMark):]}
+	_, answer := replica.SplitResult(receiptResult)
+	return message.Response{Value: answer}
 }
 
 // runOperation runs the operation of a call in a goroutine of its own, behind a gate.
@@ -139,11 +146,11 @@ func (h *Host) evaluate(op Operation, c parked, old replica.Record) (edit messag
 	})
 	switch {
 	case errors.Is(err, call.ErrTooLarge), err == nil && (len(edit.Value) > message.ValueMax || len(result) > link.ResultMax):
-		failure.Status = message.TooLarge
+		failure = message.Response{Status: message.TooLarge, Value: fmt.Sprintf("an operation may set %d bytes, and return %d", message.ValueMax, link.ResultMax)}
 	case err != nil:
 		failure = message.Response{Status: message.Failed, Value: fmt.Sprintf("%.8192s", err)}
 	}
-	return edit, resultMark + string(result), failure
+	return edit, replica.ResultOf(old, result), failure
 }
 
 func (l *lead) finishOperation(c parked, g *gate, old replica.Record, edit message.Edit, result string, failure message.Response) {
@@ -153,7 +160,7 @@ func (l *lead) finishOperation(c parked, g *gate, old replica.Record, edit messa
 	}
 	switch {
 	case l.copy.Get(c.Key) != old: // it has expired, or been evicted or loaded
-		g.queue = append([]parked{c}, g.queue...)
+		g.queue, g.bytes = append([]parked{c}, g.queue...), g.bytes+c.Size()
 	case failure.Status != message.OK:
 		l.answer(c, failure, l.positionOf(c.Key, old), false)
 	case edit.Action == message.Leave:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -68,10 +69,11 @@ type view struct {
 	*roster.View
 	peers map[uint64]*peer
 
-	isCache bool  // all members say so
-	owns    []int // the shards of this member
-	budget  int64 // of a cache: the bytes that those shards may take together
-	isPair  bool  // just two members with disks serve
+	isCache bool        // all members say so
+	owns    []int       // the shards of this member
+	budget  int64       // of a cache: the bytes that those shards may take together
+	isPair  bool        // just two members with disks serve
+	unaware *place.Card // a member that serves beside others with disks, and whose card says Unaware
 	// hasCompany is set if this member is stopping, and another with a disk has served since it began. That one may take it for gone.
 	hasCompany bool
 }
@@ -182,11 +184,11 @@ func (h *Host) onView(members *roster.View) {
 		}
 		v.peers[run].card.Store(new(members.Cards[run]))
 	}
-	disks := 0
+	var disks []place.Card
 	for run, c := range members.Cards {
 		v.isCache = v.isCache && c.Cache
 		if c.Disk != 0 && c.Phase.Serves() {
-			disks++
+			disks = append(disks, c)
 		}
 		isCompany := run != h.run && c.Disk != 0 && c.Phase >= place.Serving
 		v.hasCompany = v.hasCompany || (isCompany && members.Self.Phase >= place.Draining)
@@ -194,7 +196,10 @@ func (h *Host) onView(members *roster.View) {
 	for _, c := range members.Absent {
 		v.isCache = v.isCache && c.Cache
 	}
-	v.isPair = disks == 2
+	v.isPair = len(disks) == 2
+	if i := slices.IndexFunc(disks, func(c place.Card) bool { return c.Unaware }); i >= 0 && len(disks) > 1 {
+		v.unaware = &disks[i]
+	}
 	v.owns, v.budget = before.owns, before.budget
 	isNewLayout := v.Layout != before.Layout
 	if isNewLayout {

@@ -204,8 +204,10 @@ func (h *Host) closeOnce(ctx context.Context) error {
 	case keys == 0, h.cfg.Cache, isKept && !othersGoOn:
 	case isKept:
 		h.closeErr = errors.Join(fmt.Errorf("close map %q with %d keys, which stay on the disk: %w", h.cfg.Name, keys, ErrLastCopy), cause)
+	case h.disk != nil:
+		h.closeErr = errors.Join(fmt.Errorf("close map %q with %d keys, whose last changes the disk may lack: %w", h.cfg.Name, keys, ErrLastCopy), cause, errDisk)
 	default:
-		h.closeErr = errors.Join(fmt.Errorf("close map %q, and discard %d keys: %w", h.cfg.Name, keys, ErrLastCopy), cause, errDisk)
+		h.closeErr = errors.Join(fmt.Errorf("close map %q, and discard %d keys: %w", h.cfg.Name, keys, ErrLastCopy), cause)
 	}
 	return h.closeErr
 }

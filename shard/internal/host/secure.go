@@ -239,12 +239,18 @@ func (l *lead) savedUpTo() position {
 		needed = 1
 	}
 	l.hasDisks = d.all > 0
-	if d.all-d.failed >= needed {
+	unaware := l.view.unaware
+	switch {
+	case unaware != nil && unaware.Health == place.Failed:
+		l.badDisks = strconv.Quote(l.host.nameOf(unaware.ID))
+	case d.all-d.failed >= needed:
 		l.badDisks = ""
-	} else if l.badDisks == "" {
+	case l.badDisks == "":
 		l.badDisks = l.nameBadDisks()
 	}
 	switch {
+	case unaware != nil:
+		return nowhere
 	case needed == 0:
 		return l.position()
 	case self.Disk != 0 && self.Health == place.Working && l.host.disk.saved.Load() < l.noted:

@@ -2,6 +2,7 @@ package host
 
 import (
 	"slices"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/call"
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
@@ -13,9 +14,10 @@ import (
 // parked is a call that has not been answered yet.
 type parked struct {
 	*message.Request
-	reply  message.Reply
-	since  tick
-	isKept bool // the request is no longer the caller's
+	reply    message.Reply
+	since    tick
+	deadline time.Time // set at a gate, if the caller has one
+	isKept   bool      // the request is no longer the caller's
 }
 
 // keep returns the call in a form that can wait.
@@ -46,7 +48,10 @@ func turnAway(calls []parked, is func(parked) bool) []parked {
 // turnAwayParked is turnAway for all calls that wait at a lead, and have had no effect.
 func (l *lead) turnAwayParked(is func(parked) bool) {
 	for _, g := range l.gates {
-		g.queue = turnAway(g.queue, is)
+		g.queue, g.bytes = turnAway(g.queue, is), 0
+		for _, c := range g.queue {
+			g.bytes += c.Size()
+		}
 	}
 	for _, running := range l.loads.byToken {
 		running.callers = turnAway(running.callers, is)

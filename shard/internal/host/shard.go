@@ -67,12 +67,12 @@ func (s *shard) promise(t message.Term) {
 
 // reassign adapts the shard to a new layout.
 func (s *shard) reassign(v *view) {
-	// The owner has not waited for a member that is still joining, so its disk may have acknowledged writes that this copy lacks.
-	if s.following && s.view.Self.Phase == place.Copying && v.peers[s.promised.Run] == nil && s.view.Cards[s.promised.Run].Disk != 0 {
-		s.following, s.complete = false, false
+	if s.following && v.peers[s.promised.Run] == nil {
+		s.loseOwner()
 	}
 	s.view = v
 	s.unconfirm()
+	s.noteHomes()
 	switch {
 	case s.lead == nil:
 	case !s.isOwn(), !s.complete: // a new claim may find a complete copy, or that there is none
@@ -83,6 +83,31 @@ func (s *shard) reassign(v *view) {
 	if !s.isOwn() {
 		s.early = turnAway(s.early, everybody)
 	}
+}
+
+// loseOwner gives up the trust in a copy for which its owner has not waited, since that may lack acknowledged writes.
+func (s *shard) loseOwner() {
+	owner, isJoining := s.view.Cards[s.promised.Run], s.view.Self.Phase == place.Copying
+	switch {
+	case s.view.isCache && (isJoining || s.host.cfg.Copies == 1): // it may have missed an invalidation
+		s.discard(owner.Holder())
+	case isJoining && owner.Disk != 0:
+		s.following, s.complete = false, false
+	}
+}
+
+// noteHomes has a follower name the shard's other members too, if the owner's disk cannot save their names.
+func (s *shard) noteHomes() {
+	if !s.following || s.view.Cards[s.promised.Run].Health == place.Working {
+		return
+	}
+	next := slices.Clone(s.note.Next)
+	for _, home := range s.view.Homes[s.index] {
+		if holder := s.view.Cards[home.Run].Holder(); home.Run != s.host.run && !slices.Contains(next, holder) {
+			next = append(next, holder)
+		}
+	}
+	s.setNote(s.note.Complete, next)
 }
 
 // apply makes the next change of a writer, and leaves the disk to the caller.

@@ -148,12 +148,13 @@ func (h *Host) keepCard() {
 		} else if time.Since(illAt) < calmAfter {
 			health = place.Slow
 		}
-		if isFull == v.Self.Full && health == v.Self.Health {
+		isUnaware := health != place.Working && h.disk.isUnaware()
+		if isFull == v.Self.Full && health == v.Self.Health && isUnaware == v.Self.Unaware {
 			continue
 		}
 		h.disk.logHealth(v.Self.Health, health, err)
 		h.roster.Amend(func(self *place.Card) bool {
-			self.Full, self.Health = isFull, health
+			self.Full, self.Health, self.Unaware = isFull, health, isUnaware
 			return true
 		})
 	}

@@ -54,6 +54,9 @@ func (r *round) takeOver(s *shard, i int) step {
 	}
 	salvage := s.salvage
 	s.complete = v == whole || v == partial
+	if d := r.host.disk; d != nil && s.complete && !slices.ContainsFunc(r.answers, func(p message.Promises) bool { return p.Disk != 0 }) {
+		d.hasCopy.Store(true)
+	}
 	s.beginLead(r.view.Layout, v == waiting, awaits)
 	if v == partial {
 		r.host.lost.Add(1)

@@ -34,6 +34,9 @@ const (
 	writeBytes = 512 << 10
 	// queueMax is how many bytes may wait for the connection before a member holds its own calls back.
 	queueMax = 32 << 20
+	// valuesMax is how many bytes of responses may wait for the connection before reads are turned away. Callers that give up and
+	// ask again would otherwise fill this member's memory, and make all responses late.
+	valuesMax = 4 << 20
 	// readBuffer takes the records of TLS that one system call returns.
 	readBuffer = 64 << 10
 	// A session that waits for answers sends a ping after pingAfter without a byte from the peer, and ends after silenceMax.
@@ -60,6 +63,7 @@ type session struct {
 	mu       sync.Mutex
 	closed   bool
 	queue    *[]byte // the frames for the next write; nil if there are none
+	values   int     // the bytes of the responses' values in the queue
 	calls    map[uint64]openCall
 	lastCall uint64
 	batches  []func(message.Ack)
@@ -252,7 +256,7 @@ func (s *session) gather() (b *[]byte, isOpen bool) {
 	}
 	s.mu.Lock()
 	b, isOpen = s.queue, !s.closed
-	s.queue = nil
+	s.queue, s.values = nil, 0
 	if len(batch.Parts) > 0 {
 		s.batches = append(s.batches, acked)
 		s.watch()
@@ -315,9 +319,8 @@ func (s *session) execute(frame []byte) bool {
 	case kind == frameCall && server != nil:
 		number := in.Number()
 		if q := message.ReadRequest(in, true); in.Err == nil {
-			server.Serve(&q, func(r message.Response) {
-				s.send(frameResponse, func(b []byte) []byte { return r.AppendTo(field.AppendNumbers(b, number), true) })
-			})
+			op := q.Op
+			server.Serve(&q, func(r message.Response) { s.respond(number, op, r) })
 		}
 	case kind == frameResponse:
 		number := in.Number()
@@ -336,6 +339,17 @@ func (s *session) execute(frame []byte) bool {
 		return false
 	}
 	return in.Err == nil
+}
+
+func (s *session) respond(number uint64, to message.Op, r message.Response) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	isRead := to == message.Get || to == message.List || to == message.Watch
+	if isRead && r.Status == message.OK && s.values > valuesMax {
+		r = message.Response{Status: message.Moved}
+	}
+	s.values += len(r.Value)
+	s.enqueue(frameResponse, func(b []byte) []byte { return r.AppendTo(field.AppendNumbers(b, number), true) })
 }
 
 func (s *session) onResponse(number uint64, r message.Response) {

@@ -116,6 +116,8 @@ type Request struct {
 	Follower uint64
 	// Seen is the newest state of the shard that the caller knows. It is set if the call may delete the key.
 	Seen replica.Vector
+	// Patience is how much longer the caller of an operation waits. It is 0 if there is no deadline.
+	Patience time.Duration
 
 	// IsBasic is set for a request that has come in the basic form. It does not travel.
 	IsBasic bool
@@ -145,7 +147,7 @@ func (q *Request) AppendTo(b []byte, extended bool) []byte {
 		return b
 	}
 	b = field.AppendText(field.AppendNumbers(b, uint64(q.Shard), uint64(q.Flags), uint64(q.Expiry), q.Token, q.Follower), q.Name)
-	b = field.AppendNumbers(b, uint64(len(q.Seen)))
+	b = field.AppendNumbers(b, uint64(q.Patience), uint64(len(q.Seen)))
 	for writer, n := range q.Seen {
 		b = field.AppendNumbers(field.AppendID(b, writer), n)
 	}
@@ -163,7 +165,7 @@ func ReadRequest(in *field.Bytes, extended bool) Request {
 		return q
 	}
 	q.Shard, q.Flags, q.Expiry = in.Index(), Flags(in.Number()), Expiry(in.Number())
-	q.Token, q.Follower, q.Name = in.Number(), in.Number(), string(in.Text())
+	q.Token, q.Follower, q.Name, q.Patience = in.Number(), in.Number(), string(in.Text()), time.Duration(in.Number())
 	for n := in.Number(); n > 0 && in.Err == nil; n-- {
 		if q.Seen == nil {
 			q.Seen = replica.Vector{}

@@ -26,9 +26,10 @@ func TestEncodingsAreStable(t *testing.T) {
 	check(t, b, false, (*Batch).AppendTo, ReadBatch, five+"080901"+change)
 
 	q.IsBasic, q.Shard, q.Flags, q.Expiry, q.Token, q.Follower, q.Name, q.Seen = false, 9, Removes, At(1), 4, 6, "n", replica.Vector{1: 2}
+	q.Patience = 7
 	r.Dot, r.Expires, r.Forgets = replica.Dot{Writer: 1, N: 2}, 4, true
 	b.Saved, b.Parts[0].Changes[0].Result = 3, "r"
-	check(t, q, true, (*Request).AppendTo, ReadRequest, request+"0901030406"+"016e"+"01"+one+"02")
+	check(t, q, true, (*Request).AppendTo, ReadRequest, request+"0901030406"+"016e"+"07"+"01"+one+"02")
 	check(t, r, true, (*Response).AppendTo, ReadResponse, "05"+"0174"+"0176"+one+"020402")
 	check(t, b, true, (*Batch).AppendTo, ReadBatch, "03"+five+"080901"+change+"0172")
 }

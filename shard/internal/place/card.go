@@ -57,6 +57,9 @@ type Card struct {
 	Cache    bool   `json:",omitzero"`
 	Disk     uint64 `json:",omitzero"` // identifies the member's files; 0 if it has none
 	Health   Health `json:",omitzero"`
+	// Unaware is set while the disk does not work, and has copies but names no other holder. After a crash, the member would
+	// serve them without the writes that others have acknowledged since.
+	Unaware bool `json:",omitzero"`
 	// Keeps is set by a member that stops, and leaves its copies on its disk.
 	Keeps bool `json:",omitzero"`
 	// Awaits are the members that have stopped with their copies, and whose places this member keeps free.

@@ -82,7 +82,8 @@ func New(shards, copies int) *Layout {
 // IsFor reports whether the layout, and whatever an owner decides by it, stays the same with these members.
 func (l *Layout) IsFor(m Members) bool {
 	alike := func(a, b Card) bool {
-		return a.Phase == b.Phase && a.Protocol == b.Protocol && a.Health == b.Health && a.Unsure == b.Unsure && a.GivenUp == b.GivenUp
+		hasSameDisk := a.Health == b.Health && a.Unaware == b.Unaware
+		return hasSameDisk && a.Phase == b.Phase && a.Protocol == b.Protocol && a.Unsure == b.Unsure && a.GivenUp == b.GivenUp
 	}
 	return l.Missing == m.Missing && maps.EqualFunc(l.Cards, m.Cards, alike) &&
 		slices.Equal(l.Overdue, m.Overdue) && slices.Equal(l.Resting, m.resting())

@@ -20,7 +20,18 @@ import (
 type Receipt struct {
 	Dot
 	Seq, Written uint64
-	Result       string // of an operation; empty for other writes, and after a way through a member of 0.11
+	Result       string // see [ResultOf]; empty for other writes than operations, and after a way through a member of 0.11
+}
+
+// ResultOf returns what the receipt of an operation keeps: the [Record.Tag] of the versions on which it has run, and its answer.
+func ResultOf(base Record, answer []byte) string {
+	return string(append(field.AppendText(make([]byte, 0, 16+len(answer)), base.Tag()), answer...))
+}
+
+// SplitResult returns the parts of a result that is not empty.
+func SplitResult(result string) (base, answer string) {
+	in := field.Reader[string]{Rest: result}
+	return in.Text(), in.Rest
 }
 
 // Withdrawn is set in the Seq of a receipt whose caller has given the write up. A join drops the value of that write.
@@ -161,8 +172,12 @@ func (r *Replica) DropReceipts(before uint64) {
 
 // HasReplaced reports whether this copy has seen all versions of a [Record.Tag], and a key's record has none of them.
 func (r *Replica) HasReplaced(tag string, now Record) bool {
+	return r.hasReplaced(tag, now.has)
+}
+
+func (r *Replica) hasReplaced(tag string, holds func(Dot) bool) bool {
 	for in := (field.Reader[string]{Rest: tag}); in.More(); {
-		if d := (Dot{in.ID(), in.Number()}); !r.Seen.Has(d) || now.has(d) {
+		if d := (Dot{in.ID(), in.Number()}); !r.Seen.Has(d) || holds(d) {
 			return false
 		}
 	}

@@ -12,7 +12,8 @@ import (
 	"testing"
 )
 
-// write is a change of a copy at a time. It is the first write of its lane, and an empty value deletes the key.
+// write is a change of a copy at a time. It is the first write of its lane, and an empty value deletes the key. A value
+// that begins with a space is appended by an operation.
 type write struct {
 	at, lane   uint64
 	key, value string
@@ -23,6 +24,9 @@ func (r *Replica) after(writer uint64, writes ...write) *Replica {
 	r = r.Clone()
 	for _, w := range writes {
 		c := Change{Receipt: Receipt{Dot: Dot{writer, r.Seen[writer] + 1}, Seq: 1, Written: w.at}, Item: ItemOf(w.key, ""), Lane: w.lane}
+		if word, isOperation := strings.CutPrefix(w.value, " "); isOperation {
+			c.Result, w.value = ResultOf(r.Get(w.key), nil), r.values(w.key)+" "+word
+		}
 		if w.value != "" {
 			c.Item = NewItem(w.key, Version{Dot: c.Dot, Written: w.at}, []byte(w.value))
 		}
@@ -75,6 +79,30 @@ func TestAJoinIsTheSameInAnyOrder(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestAJoinKeepsTheWritesThatARetriedOperationIncludes(t *testing.T) {
+	base := New().after(1, write{1, 1, "k", "old"})
+	first, retry, atA, atB := write{10, 9, "k", " x"}, write{20, 9, "k", " x"}, write{5, 3, "k", " a"}, write{15, 4, "k", " b"}
+	for name, c := range map[string]struct {
+		a, b []write
+		want string
+	}{
+		"no other write":             {[]write{first}, []write{retry}, "old x"},
+		"a write before the first":   {[]write{atA, first}, []write{retry}, "old a x"},
+		"a write before the retry":   {[]write{first}, []write{atB, retry}, "old b x"},
+		"writes before both":         {[]write{atA, first}, []write{atB, retry}, "old a x+old b x"},
+		"a deletion after the retry": {[]write{first}, []write{atB, retry, {30, 5, "k", ""}}, ""},
+	} {
+		a, b := base.after(2, c.a...), base.after(3, c.b...)
+		if ab, ba := joined(a, b), joined(b, a); ab.values("k") != c.want || !ab.equals(ba) {
+			t.Errorf("%s: k is %q or %q, want %q", name, ab.values("k"), ba.values("k"), c.want)
+		}
+		got := joined(base.after(2, c.a[0]), b, a).values("k")
+		if slices.Contains(c.a, atA) && !strings.Contains(got, " a") {
+			t.Errorf("%s: with a copy that lags, k is %q", name, got)
+		}
 	}
 }
 

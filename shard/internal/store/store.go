@@ -83,6 +83,7 @@ type Store struct {
 
 	mu          sync.Mutex
 	header      Header
+	savedHeader Header // the last that the disk has
 	queue       []entry
 	queueBytes  int64
 	seqs        []uint64 // the last of each shard
@@ -119,6 +120,7 @@ func Open(cfg Config) (*Store, *Loaded, error) {
 	for i, shard := range loaded.Shards {
 		s.seqs[i] = shard.seq
 	}
+	s.savedHeader = loaded.Header
 	s.isDue = loaded.Damage != nil // so that the next run does not find it again
 	return s, loaded, nil
 }
@@ -155,6 +157,13 @@ func (s *Store) SetHeader(h Header) {
 	defer s.mu.Unlock()
 	s.header = h
 	s.push(entry{header: &h})
+}
+
+// SavedHeader returns the last header that is on the disk, which is zero if there is none.
+func (s *Store) SavedHeader() Header {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.savedHeader
 }
 
 // Change saves a change of a shard, and returns its ticket.
@@ -381,7 +390,7 @@ func (s *Store) renewOutdated() {
 // writeQueue writes all entries that wait. It takes and returns an empty slice, so that two of them take turns.
 func (s *Store) writeQueue(spare []entry) ([]entry, error) {
 	s.mu.Lock()
-	batch, bytes, ticket, isAll := s.queue, s.queueBytes, s.Ticket(), s.anyOutdated == 0
+	batch, bytes, ticket, isAll, header := s.queue, s.queueBytes, s.Ticket(), s.anyOutdated == 0, s.header
 	if len(batch) == 0 {
 		s.mu.Unlock()
 		return spare, nil
@@ -395,6 +404,8 @@ func (s *Store) writeQueue(spare []entry) ([]entry, error) {
 	s.err, s.wasSlow, s.writing = err, time.Since(s.writing) >= slowAfter, time.Time{}
 	if err != nil {
 		s.queue, s.queueBytes = slices.Concat(batch, s.queue), s.queueBytes+bytes
+	} else {
+		s.savedHeader = header
 	}
 	s.mu.Unlock()
 	if err == nil && isAll {

@@ -1,0 +1,79 @@
+package shard_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/shard"
+)
+
+// The tests in this file let a disk fail before the members change, so that it cannot save who goes on.
+
+func TestFollowersNameThoseWhoGoOnWithAnOwnerWhoseDiskIsFull(t *testing.T) {
+	testsize.Medium(t)
+	withDisks(t, 5, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		f.put(0, "k", "old")
+		time.Sleep(time.Second)
+		homes := f.homes("k")
+		owner, rest := homes[0], f.others(homes...)
+		f.disk(owner).fill()
+		f.stop(homes[1:]...)
+		time.Sleep(5 * time.Second)
+		f.remove(rest[0], "k")
+		_ = f.Stop(owner) // it reports its disk
+		f.stop(rest...)
+		f.disk(owner).mend()
+		f.start(homes...)
+		time.Sleep(loneStart)
+		f.expectUnavailable(owner, "k")
+		f.start(rest...)
+		f.settle()
+		f.expect(owner, "k", "")
+	})
+}
+
+func TestWritesFailUntilTheFirstMembersDiskKnowsOfOthers(t *testing.T) {
+	for newcomers := 1; newcomers <= 2; newcomers++ {
+		withDisks(t, 1, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+			f.put(0, "idle", "v")
+			f.disk(0).fill()
+			for range newcomers {
+				f.Add()
+			}
+			time.Sleep(5 * time.Second)
+			f.settle()
+			wantError(t, f.at(1).Put(t.Context(), "k", "v"), hearsay.ErrDiskDegraded, true)
+			f.expect(1, "idle", "v")
+			f.disk(0).mend()
+			time.Sleep(2 * time.Second)
+			f.put(1, "k", "w")
+		})
+	}
+}
+
+func TestNewMemberWithAFullDiskStopsNoWrites(t *testing.T) {
+	withDisks(t, 1, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		f.disk(1).fill()
+		f.Add()
+		time.Sleep(5 * time.Second)
+		f.settle()
+		f.fill(20, "v")
+	})
+}
+
+func TestRestartBesideAFullDiskStopsNoWrites(t *testing.T) {
+	withDisks(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		f.put(0, "k", "old")
+		f.disk(1).fill()
+		f.put(0, "k", "older")
+		time.Sleep(time.Second)
+		f.stop(0)
+		f.put(2, "k", "new")
+		f.cutPower(1, 2)
+		f.start(0, 1)
+		time.Sleep(loneStart)
+		f.expectUnavailable(0, "k", 2)
+	})
+}

@@ -1,0 +1,66 @@
+package shard_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/shard"
+)
+
+func TestAbandonedReadsLeaveNoBacklog(t *testing.T) {
+	testsize.Medium(t)
+	withFleet(t, 2, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		key, value := f.keyAt(0), strings.Repeat("v", 100_000)
+		f.put(0, key, value)
+		f.SetLatency(40 * time.Millisecond)
+		var reading sync.WaitGroup
+		for range 300 {
+			reading.Go(func() {
+				for range 10 {
+					ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+					_, _, _ = f.at(1).Get(ctx, key) // the link cannot carry all answers
+					cancel()
+				}
+			})
+		}
+		reading.Wait()
+		if took := elapsed(func() { f.expect(1, key, value) }); took > time.Second {
+			t.Errorf("a read after the overload has taken %v", took)
+		}
+	})
+}
+
+func TestOperationDoesNotRunAfterItsDeadline(t *testing.T) {
+	withFleet(t, 2, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		key := f.keyAt(0)
+		var runs atomic.Int64
+		var slow [2]shard.Op[string, string]
+		for i := range slow {
+			slow[i] = f.at(i).Op("slow", func(e *shard.Edit[string], word string) (string, error) {
+				runs.Add(1)
+				time.Sleep(20 * time.Millisecond)
+				e.Set(word)
+				return "", nil
+			})
+		}
+		var calling sync.WaitGroup
+		for n := range 200 {
+			calling.Go(func() {
+				ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+				defer cancel()
+				_, _ = slow[n%2].Call(ctx, key, fmt.Sprint(n)) // most are too late
+			})
+		}
+		calling.Wait()
+		f.put(1, key, "v")
+		if runs.Load() > 7 {
+			t.Errorf("an operation of 20 ms has run %d times for callers that waited 100 ms", runs.Load())
+		}
+	})
+}
