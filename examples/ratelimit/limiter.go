@@ -2,70 +2,53 @@ package main
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/typed"
+	"github.com/hearsay-gossip/hearsay/shard"
 )
 
-// Rule says how many requests a client may make in each window, at all nodes together.
+// A Rule lets a client make Limit requests at once, and then as many in each Period.
 type Rule struct {
-	Limit   int64 `json:"limit"`
-	Seconds int64 `json:"seconds"` // the length of a window
+	Limit  int
+	Period time.Duration
 }
 
-// Limiter is a rate limiter for a whole cluster. Rules and counts are shared facts, so every node
-// decides from its own memory. It knows nothing of sockets or of the simulator.
+// Limiter applies a rule to each client, at all nodes together.
 type Limiter struct {
-	node  hearsay.AnyNode
-	now   func() time.Time
-	rules typed.Facts[Rule]
+	rule  Rule
+	debts *shard.Map[time.Time] // when each client will have its whole allowance again
+	spend shard.Op[Rule, time.Duration]
 }
 
-// NewLimiter returns the limiter of a node. now is its clock.
-func NewLimiter(node hearsay.AnyNode, now func() time.Time) *Limiter {
-	return &Limiter{node, now, typed.NewFacts[Rule](node.Facts("rules"))}
-}
-
-// SetRule sets the rule of a client, and waits until all live members have it.
-func (l *Limiter) SetRule(ctx context.Context, client string, r Rule) error {
-	dot, err := l.rules.Put(ctx, client, r)
+// NewLimiter makes a node take its share of the clients.
+func NewLimiter(ctx context.Context, node *hearsay.Node, rule Rule) (*Limiter, error) {
+	if rule.Limit <= 0 || rule.Period <= 0 {
+		return nil, errors.New("the limit and the period must be positive")
+	}
+	// As a cache, the map waits for no disk, and a lost key only gives its client a new allowance.
+	debts, err := shard.Open(ctx, node, "ratelimit", shard.Options[time.Time]{Cache: true})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return l.node.WaitReplicated(ctx, dot, hearsay.Everybody)
+	return &Limiter{rule, debts, debts.Op("spend", spend)}, nil
 }
 
-// Allow reports whether a client may make a request now, and counts it if so. A client without a rule
-// may not. Requests at the same moment, or on both sides of a partition, do not see each other, so a
-// client may get more than its limit.
-func (l *Limiter) Allow(ctx context.Context, client string) (bool, error) {
-	used, rule, err := l.usage(client)
-	if err != nil || rule.Limit == 0 || used.Value() >= rule.Limit {
-		return false, err
-	}
-	_, err = used.Add(ctx, 1)
-	return err == nil, err
+// Allow counts a request of a client, and returns 0. If the client has used its allowance, Allow counts nothing, and
+// returns how long the client has to wait.
+func (l *Limiter) Allow(ctx context.Context, client string) (wait time.Duration, err error) {
+	return l.spend.Call(ctx, client, l.rule)
 }
 
-// Used returns how many requests a client has made in the present window, as far as this node knows.
-func (l *Limiter) Used(client string) (int64, error) {
-	used, rule, err := l.usage(client)
-	if err != nil || rule.Limit == 0 {
-		return 0, err
+// spend is the generic cell rate algorithm (GCRA). It runs at the member that owns the client's key, for one request at a time.
+func spend(e *shard.Edit[time.Time], rule Rule) (wait time.Duration, err error) {
+	now := time.Now()
+	debt := max(e.Value.Sub(now), 0) + rule.Period/time.Duration(rule.Limit)
+	if debt > rule.Period {
+		return debt - rule.Period, nil
 	}
-	return used.Value(), nil
-}
-
-// usage returns the rule of a client, and the counter of its present window. The counter expires after
-// the window. The rule is zero if there is none.
-func (l *Limiter) usage(client string) (hearsay.Counter, Rule, error) {
-	rule, found, err := l.rules.Get(client)
-	if err != nil || !found || rule.Seconds <= 0 {
-		return hearsay.Counter{}, Rule{}, err
-	}
-	// A request should not wait for the disk, and a crash can lose only the last second of counts.
-	counts := l.node.Facts("used").On(hearsay.Terms{TTL: time.Duration(rule.Seconds) * time.Second, NoSync: true})
-	return counts.Counter(fmt.Sprintf("%s/%d", client, l.now().Unix()/rule.Seconds)), rule, nil
+	repaid := now.Add(debt)
+	e.SetUntil(repaid, repaid) // a client without a debt takes no memory
+	return 0, nil
 }

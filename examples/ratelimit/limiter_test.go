@@ -2,126 +2,111 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"log/slog"
-	"path/filepath"
-	"slices"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
-	"github.com/hearsay-gossip/hearsay/seal"
-	"github.com/hearsay-gossip/hearsay/sim"
 )
 
-var rule = Rule{Limit: 10, Seconds: 3600}
+// A cluster has a limiter at each of three nodes.
+type cluster struct {
+	*hearsaytest.Cluster
+	t        *testing.T
+	limiters [3]*Limiter
+}
 
-// spend makes requests at a limiter, and fails unless it allows the given number of them.
-func spend(t *testing.T, l *Limiter, requests, want int) {
+func start(t *testing.T, rule Rule) *cluster {
 	t.Helper()
-	allowed := 0
-	for range requests {
-		ok, err := l.Allow(t.Context(), "alice")
-		if err != nil {
-			t.Fatal(err)
+	c := &cluster{t: t}
+	c.Cluster = hearsaytest.New(t, hearsaytest.Options{Nodes: len(c.limiters), Program: func(ctx context.Context, i int, node *hearsay.Node) {
+		var err error
+		if c.limiters[i], err = NewLimiter(ctx, node, rule); err != nil {
+			t.Error(err)
 		}
-		if ok {
-			allowed++
-		}
+	}})
+	for i := range c.limiters {
+		c.settle(i)
 	}
-	if allowed != want {
-		t.Fatalf("%d of %d requests were allowed, want %d", allowed, requests, want)
+	return c
+}
+
+func (c *cluster) settle(i int) {
+	c.t.Helper()
+	synctest.Wait() // for the program of the node
+	if err := c.limiters[i].debts.WaitSettled(c.t.Context()); err != nil {
+		c.t.Fatal(err)
 	}
 }
 
-// allCount returns a condition: all limiters have counted that many requests.
-func allCount(limiters []*Limiter, want int64) func() bool {
-	return func() bool {
-		return !slices.ContainsFunc(limiters, func(l *Limiter) bool {
-			used, err := l.Used("alice")
-			return err != nil || used != want
+// burst makes concurrent requests at all running nodes, and fails unless the given number of them is allowed.
+func (c *cluster) burst(client string, requests, want int) {
+	c.t.Helper()
+	running := c.Running()
+	var allowed atomic.Int64
+	var all sync.WaitGroup
+	for i := range requests {
+		all.Go(func() {
+			wait, err := c.limiters[running[i%len(running)]].Allow(c.t.Context(), client)
+			if err != nil {
+				c.t.Error(err)
+			} else if wait == 0 {
+				allowed.Add(1)
+			}
 		})
 	}
+	all.Wait()
+	if allowed.Load() != int64(want) {
+		c.t.Fatalf("%d of %d requests of %s were allowed, want %d", allowed.Load(), requests, client, want)
+	}
 }
 
-func TestCountsSurviveAPartitionAndARestartOfAllNodes(t *testing.T) {
-	testsize.Slow(t)
+func TestTheLimitIsExactAcrossNodesAndRefills(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, Rule{Limit: 10, Period: 20 * time.Second})
+		c.burst("alice", 30, 10)
+		c.burst("bob", 30, 10)
+
+		w := httptest.NewRecorder()
+		handler(c.limiters[0]).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/alice", nil))
+		if after := w.Header().Get("Retry-After"); w.Code != http.StatusTooManyRequests || after != "2" {
+			t.Errorf("the status is %d, and Retry-After is %q", w.Code, after)
+		}
+
+		time.Sleep(7 * time.Second)
+		c.burst("alice", 30, 3)
+
+		time.Sleep(21 * time.Second)
+		if keys, err := c.limiters[0].debts.Len(t.Context()); keys != 0 || err != nil {
+			t.Errorf("idle clients have left %d keys: %v", keys, err)
+		}
+		c.burst("alice", 30, 10)
+	})
+}
+
+func TestTheLimitHoldsThroughARollingRestartAndACrash(t *testing.T) {
 	testsize.Medium(t)
-	lab := sim.New(t, sim.Options{Nodes: 20, Seed: 1, KeepDisk: true})
-	limiters := make([]*Limiter, lab.Len())
-	lab.OnStart(func(n *sim.Node) { limiters[n.Index()] = NewLimiter(n, n.Now) })
-	if err := limiters[0].SetRule(t.Context(), "alice", rule); err != nil {
-		t.Fatal(err)
-	}
-
-	lab.Cut(sim.Span(0, 10), sim.Span(10, 20))
-	spend(t, limiters[3], 4, 4)
-	spend(t, limiters[15], 3, 3)
-	lab.Advance(time.Minute)
-	lab.Heal()
-	lab.AdvanceUntil(time.Minute, "the sum of both sides", allCount(limiters, 7))
-
-	lab.Advance(2 * time.Second) // a crash loses the counts of the last second
-	for i := range lab.Len() {
-		lab.Kill(i)
-	}
-	for i := range lab.Len() {
-		lab.Start(i)
-	}
-	spend(t, limiters[7], 5, 3) // from its disk, before it has heard of any member
-	lab.AdvanceUntil(time.Minute, "the limit at all nodes", allCount(limiters, 10))
-	spend(t, limiters[19], 1, 0)
-
-	lab.Advance(time.Duration(rule.Seconds)*time.Second - lab.Now())
-	spend(t, limiters[19], 1, 1)
-}
-
-func TestCountsSurviveARestartOfAllNodesOnSockets(t *testing.T) {
-	testsize.Slow(t)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	dir, now := t.TempDir(), time.Now() // one window, however long the test takes
-	start := func() (nodes []*hearsay.Node, limiters []*Limiter) {
-		for i := range 3 {
-			cfg := hearsay.Local()
-			cfg.Name, cfg.Bind, cfg.Ring, cfg.Logger = fmt.Sprint("n", i), "127.0.0.1:0", seal.DevRing("test"), slog.New(slog.DiscardHandler)
-			cfg.DataDir = filepath.Join(dir, cfg.Name)
-			if i > 0 {
-				cfg.Seeds = []string{nodes[0].Self().Addr.String()}
-			}
-			node, err := hearsay.Start(ctx, cfg)
-			if err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, Rule{Limit: 10, Period: 24 * time.Hour})
+		for i := range c.limiters {
+			c.burst("alice", 2, 2)
+			if err := c.Restart(i); err != nil {
 				t.Fatal(err)
 			}
-			t.Cleanup(func() { _ = node.Close() })
-			nodes, limiters = append(nodes, node), append(limiters, NewLimiter(node, func() time.Time { return now }))
+			c.settle(i)
 		}
-		return nodes, limiters
-	}
-	await := func(what string, holds func() bool) {
-		for !holds() {
-			select {
-			case <-time.After(10 * time.Millisecond):
-			case <-ctx.Done():
-				t.Fatalf("not in time: %s", what)
+		owner := c.limiters[0].debts.Locate("alice")[0]
+		for i := range c.limiters {
+			if c.Node(i).Self().ID == owner {
+				c.Crash(i)
 			}
 		}
-	}
-
-	nodes, limiters := start()
-	if err := limiters[1].SetRule(ctx, "alice", rule); err != nil {
-		t.Fatal(err)
-	}
-	spend(t, limiters[1], 7, 7)
-	await("the count at all nodes", allCount(limiters, 7))
-	for _, node := range nodes {
-		if err := node.Close(); err != nil {
-			t.Fatal(err)
-		}
-	}
-
-	_, limiters = start()
-	spend(t, limiters[2], 5, 3)
-	await("the limit at all nodes", allCount(limiters, 10))
+		c.burst("alice", 30, 4)
+	})
 }
