@@ -21,7 +21,7 @@ func (r *Runner) runCommand(ctx context.Context, d *catalog.Definition, timeout 
 	case !r.cfg.Commands:
 		return critical("This agent does not run commands: start it with --check-commands")
 	}
-	var output tail
+	var output excerpt
 	command := reaper.Command(ctx, d.Args...)
 	command.Stdout, command.Stderr = &output, &output
 	command.WaitDelay = killDelay

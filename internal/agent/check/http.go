@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -15,7 +14,7 @@ import (
 )
 
 const (
-	// bodyMax is how much of an answer is read at most. Its end is kept.
+	// bodyMax is how much of an answer is read at most.
 	bodyMax = 1 << 20
 	// redirectsMax is how many redirects are followed where a definition or the agent asks for that.
 	redirectsMax = 10
@@ -50,10 +49,9 @@ func (r *Runner) askHTTP(ctx context.Context, d *catalog.Definition) result {
 		return critical("HTTP %s %s: %v", method, target, plainly(withoutURL(err)))
 	}
 	defer answer.Body.Close()
-	var body tail
+	var body excerpt
 	_, _ = io.Copy(&body, io.LimitReader(answer.Body, bodyMax)) // the status decides, even if the body breaks off or never ends
-	head := fmt.Sprintf("HTTP %s %s: %s Output: ", method, target, answer.Status)
-	out := passing("%s%s", head, body.last(catalog.OutputMax-len(head)))
+	out := passing("HTTP %s %s: %s Output: %s", method, target, answer.Status, &body)
 	switch {
 	case answer.StatusCode == http.StatusTooManyRequests:
 		out.status = catalog.Warning
@@ -70,23 +68,3 @@ func withoutURL(err error) error {
 	}
 	return err
 }
-
-// tail keeps the end of what is written to it, up to what the catalogue keeps.
-type tail struct{ kept []byte }
-
-// Write implements [io.Writer].
-func (t *tail) Write(p []byte) (int, error) {
-	t.kept = append(t.kept, p[max(0, len(p)-catalog.OutputMax):]...)
-	if more := len(t.kept) - catalog.OutputMax; more > 0 {
-		t.kept = append(t.kept[:0], t.kept[more:]...)
-	}
-	return len(p), nil
-}
-
-// last returns the end of what was kept, as text.
-func (t *tail) last(most int) string {
-	return strings.ToValidUTF8(string(t.kept[max(0, len(t.kept)-max(0, most)):]), "\uFFFD")
-}
-
-// String returns what was kept, as text.
-func (t *tail) String() string { return t.last(len(t.kept)) }

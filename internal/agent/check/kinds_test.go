@@ -66,7 +66,9 @@ func TestHTTPStatusDecides(t *testing.T) {
 	expect(t, once(t, Config{Redirects: true}, catalog.Definition{HTTP: server.URL + "/moved", DisableRedirects: true}), catalog.Critical, "302")
 	long := once(t, Config{}, catalog.Definition{HTTP: server.URL + "/long"})
 	expect(t, long, catalog.Passing, "xend")
-	if strings.Contains(long.output, "beginning") {
+	expect(t, long, catalog.Passing, "200 OK Output: beginningx")
+	expect(t, long, catalog.Passing, "x"+gap+"x")
+	if len(long.output) > catalog.OutputMax {
 		t.Error("a long response was not truncated")
 	}
 	expect(t, once(t, Config{}, catalog.Definition{

@@ -2,6 +2,7 @@ package services
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
@@ -143,5 +144,19 @@ func TestTalliesAgreeWithTheAnswers(t *testing.T) {
 	}
 	if got, want := fmt.Sprint(tallies), "map[db:map[critical:1] web:map[critical:2 passing:1 warning:1]]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestAnOutputHasAMarkWhereItWasCut(t *testing.T) {
+	r := newRig(t, "reader", "owner")
+	reader, owner := r.agents[0], r.agents[1]
+	owner.register("web", ttl)
+	owner.do(func(m *Machine) error { return m.Report("service:web", Warning, strings.Repeat("é", OutputMax)) })
+	r.pass(time.Second)
+	for most, a := range map[int]*agent{OutputMax: owner, publishedMax: reader} {
+		checks := a.Service("web").Instances[0].Checks
+		if got := checks[len(checks)-1].Output; len(got) != most || !strings.HasSuffix(got, "é …") {
+			t.Errorf("want %d bytes with a mark, got %d: %s", most, len(got), got)
+		}
 	}
 }

@@ -66,7 +66,7 @@ func (r *results) renew(k *ownCheck) {
 func (r *results) take(k *ownCheck, s Status, output string, found bool) {
 	e, changed, lapsed := r.registry.entries[k.definition.ServiceID], s != k.status, k.lapsed
 	first := k.output == FirstOutput || k.output == RestartOutput // it begins as critical, so its first failure is no change
-	k.output = cut(output, OutputMax)
+	k.output = cutOutput(output, OutputMax)
 	r.registry.touch(e)
 	switch {
 	case s != Critical:

@@ -214,7 +214,7 @@ func (o *own) restoreCheck(s *savedCheck, serviceID string) *ownCheck {
 		stale = RestartOutput
 	}
 	if !k.status.Valid() || stale != "" && k.status != Critical {
-		k.status, k.changed, k.critical, k.output = Critical, o.indexes.present(), o.now, cut(stale, OutputMax)
+		k.status, k.changed, k.critical, k.output = Critical, o.indexes.present(), o.now, cutOutput(stale, OutputMax)
 		o.note(statusNote("", serviceID, d.ID, Critical, stale))
 	}
 	k.told = k.output

@@ -269,6 +269,16 @@ func cut(s string, most int) string {
 	return s[:most]
 }
 
+// cutOutput is like cut, but it marks the place where an output was cut.
+func cutOutput(s string, most int) string {
+	const mark = " …"
+	s = strings.ToValidUTF8(s, string(utf8.RuneError))
+	if len(s) <= most || most < len(mark) {
+		return cut(s, most)
+	}
+	return cut(s, most-len(mark)) + mark
+}
+
 // Fill checks the definition of a check that is registered alone, and fills in defaults, as
 // [Registration.Fill] does.
 func (d *Definition) Fill() error { return d.fill("", "") }

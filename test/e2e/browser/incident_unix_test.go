@@ -155,7 +155,7 @@ func TestPagesKeepTheReadersPlace(t *testing.T) {
 	p.visit("service/web", "127.0.0.1")
 	p.lacks("127.0.0.1:0")
 	p.visit("member/n1", output)
-	p.visit("member/n2", output[:512]+" …", "Only the first 512 bytes are shared.")
+	p.visit("member/n2", output[:508]+" …", "Only the first 512 bytes are shared.")
 	p.photograph("remote-output.png")
 
 	p.visit("facts/binary", "cannot be edited here, because it is not text")
