@@ -142,6 +142,7 @@ func (c *checksCmd) Run(t *terminal) error { return showTable(t, c.reading, c.re
 
 func (c *checksCmd) read(ctx context.Context, cl *client.Client) ([]api.HealthCheck, error) {
 	checks, err := cl.Checks(ctx, c.Status)
+	updateOutputs(ctx, cl, checks)
 	if c.Node == "" || err != nil {
 		return checks, err
 	}

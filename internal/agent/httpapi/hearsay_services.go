@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -197,12 +198,16 @@ func (h *hearsayServices) instances(w http.ResponseWriter, r *http.Request) erro
 	listed, gone := h.withLost(callerOf(r), name, h.catalogue.Lost(name))
 	found := slices.Concat(gone, listed)
 	out := make([]api.ServiceInstance, len(found))
+	self, ownChecks := h.node.Self().ID, sync.OnceValue(h.ownChecksByID)
 	for n := range found {
 		i := &found[n]
 		out[n] = api.ServiceInstance{
 			ID: i.Service.ID, Node: i.Node.Name, Address: net.JoinHostPort(i.Address(), strconv.Itoa(i.Service.Port)),
 			Tags: append([]string{}, i.Service.Tags...), Meta: maps.Clone(i.Service.Meta), Status: string(i.Status), Reason: i.Reason,
 			Held: i.Held, Lost: n < len(gone), Left: i.Node.State == member.Left,
+		}
+		if i.Reason != "" && i.Node.Member == self {
+			out[n].Reason = i.PresentReason(ownChecks())
 		}
 	}
 	rank := func(i api.ServiceInstance) int {
@@ -215,6 +220,15 @@ func (h *hearsayServices) instances(w http.ResponseWriter, r *http.Request) erro
 	noteFound(w, len(out) > 0)
 	noteTopic(w, catalog.TopicService(name), len(out) == 0)
 	return ok(w, out)
+}
+
+func (h *hearsayServices) ownChecksByID() map[string]*catalog.Check {
+	all := h.catalogue.OwnChecks()
+	byID := make(map[string]*catalog.Check, len(all))
+	for n := range all {
+		byID[all[n].ID] = &all[n].Check
+	}
+	return byID
 }
 
 const (

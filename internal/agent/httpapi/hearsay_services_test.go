@@ -10,6 +10,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
+	"github.com/hearsay-gossip/hearsay/internal/agent/tokens"
 )
 
 // newsAt opens a stream of services and returns a function that reads its next event as text.
@@ -90,5 +91,14 @@ func TestAStreamOfAServiceTellsOfItAlone(t *testing.T) {
 	}
 	if got := next(); got != "service web web 2:passing web/1:passing" {
 		t.Error(got)
+	}
+}
+
+func TestAnAgentGivesThePresentReasonForItsOwnInstances(t *testing.T) {
+	a := ruledAgent(t, "n1", tokens.Off, nil)
+	a.must("PUT", "/v1/agent/service/register", `{"Name": "web", "Check": {"CheckID": "c", "TTL": "1h"}}`)
+	for _, output := range []string{"no database", "no space"} {
+		a.must("PUT", "/v1/agent/check/update/c", `{"Status": "warning", "Output": "`+output+`"}`)
+		a.check([]step{{master, "GET", "/v1/hearsay/services/web/instances", "", 200, output}})
 	}
 }

@@ -2,6 +2,7 @@ package services
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -161,6 +162,22 @@ type Instance struct {
 	// Held is set for a last resort: the status is an earlier one, and is shown since no instance of
 	// the service passes.
 	Held bool
+}
+
+// PresentReason returns the reason of an instance on this node, with the latest outputs of the node's checks, which are given by ID.
+// The catalog may have older outputs; see outputs.go.
+func (i *Instance) PresentReason(own map[string]*Check) string {
+	if i.Held {
+		return i.Reason
+	}
+	checks := slices.Clone(i.Checks)
+	for n, k := range checks {
+		if present := own[k.ID]; present != nil && present.Status == k.Status {
+			checks[n] = present
+		}
+	}
+	_, reason := aggregate(checks)
+	return reason
 }
 
 // Address returns where an instance is reached: its own address, else that of its node.
