@@ -59,34 +59,55 @@ func Ask(ctx context.Context, node Node) (api.Reachability, error) {
 	if err != nil {
 		return out, err
 	}
-	names, silent := make(map[member.NodeID]string), make(map[member.NodeID]bool)
-	for _, m := range node.Members() {
-		names[m.ID] = m.Name
-		if m.Live() {
-			silent[m.ID] = true
+	members := node.Members()
+	targets := targetsOf(members)
+	silent := make(map[member.NodeID]string)
+	for i := range members {
+		if m := &members[i]; m.Live() {
+			silent[m.ID] = m.Name
 		}
 	}
 	for a := range answers.All() {
 		var r row
-		if json.Unmarshal(a.Payload, &r) != nil || !silent[a.ID] {
+		from, isAwaited := silent[a.ID]
+		if json.Unmarshal(a.Payload, &r) != nil || !isAwaited {
 			continue // the member runs a later version, or has just joined
 		}
-		out.Rows = append(out.Rows, rowOf(names, a.ID, r))
+		out.Rows = append(out.Rows, rowOf(from, r, targets))
 		if delete(silent, a.ID); len(silent) == 0 {
 			break
 		}
 	}
 	slices.SortFunc(out.Rows, func(a, b api.ReachRow) int { return strings.Compare(a.From, b.From) })
 	out.Silent = []string{}
-	for id := range silent {
-		out.Silent = append(out.Silent, names[id])
+	for _, name := range silent {
+		out.Silent = append(out.Silent, name)
 	}
 	slices.Sort(out.Silent)
 	return out, nil
 }
 
-func rowOf(names map[member.NodeID]string, from member.NodeID, r row) api.ReachRow {
-	out := api.ReachRow{From: names[from], To: make(map[string]string)}
+// targetsOf returns the names of the members whose probes are shown. A row has one result for each name. After a host was
+// rebuilt, that must be the result for the new member, and not the failed probe of its predecessor.
+func targetsOf(members []hearsay.Member) map[member.NodeID]string {
+	byName := make(map[string]*hearsay.Member, len(members))
+	for i := range members {
+		m := &members[i]
+		if other := byName[m.Name]; other == nil || m.Standing < other.Standing { // present before silent, ended and replaced
+			byName[m.Name] = m
+		}
+	}
+	names := make(map[member.NodeID]string, len(byName))
+	for name, m := range byName {
+		if m.Standing != member.Replaced {
+			names[m.ID] = name
+		}
+	}
+	return names
+}
+
+func rowOf(from string, r row, names map[member.NodeID]string) api.ReachRow {
+	out := api.ReachRow{From: from, To: make(map[string]string)}
 	for path, ids := range r {
 		for _, id := range ids {
 			if name, known := names[id]; known {
