@@ -111,8 +111,7 @@ func (b *backend) agentMemberOf(m *hearsay.Member) api.AgentMember {
 // metrics returns the metrics of the agent: as JSON, or as text with ?format=prometheus.
 func (h *consulAgent) metrics(w http.ResponseWriter, r *http.Request) error {
 	if r.URL.Query().Get("format") == "prometheus" {
-		h.cfg.Metrics.ServeHTTP(w, r)
-		return nil
+		return h.serveMetrics(w, r)
 	}
 	stats := h.node.Stats()
 	out := api.AgentMetrics{Timestamp: time.Now().UTC().Format("2006-01-02 15:04:05 -0700 MST"), Points: []any{}, Samples: []api.MetricSample{}}

@@ -112,6 +112,7 @@ func (h *hearsayFacts) lag(w http.ResponseWriter, r *http.Request) error {
 	lag := lagOf(h.node)
 	lag.Members = seen(lag.Members, func(m api.MemberLag) bool { return callerOf(r).sees(acl.Node, m.Name) })
 	lag.Absent = seen(h.absent(), func(m api.Member) bool { return callerOf(r).sees(acl.Node, m.Name) })
+	lag.Problem = h.redactorOf(callerOf(r)).text(lag.Problem)
 	return ok(w, lag)
 }
 

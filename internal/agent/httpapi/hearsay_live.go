@@ -63,9 +63,10 @@ func (h *hearsaySelf) pulse(c *caller) api.Pulse {
 	if h.cfg.Journal != nil {
 		h.cfg.Journal.Use()
 	}
+	x := h.redactorOf(c)
 	lag := lagOf(h.node)
-	lag.Members = []api.MemberLag{}
-	info := h.info()
+	lag.Members, lag.Problem = []api.MemberLag{}, x.text(lag.Problem)
+	info := h.info(x)
 	info.FileServices = nil
 	return api.Pulse{Time: time.Now().UTC().Round(0), Info: info, Stats: statsOf(h.node.Stats()), Lag: lag, Hides: hiddenFrom(c)}
 }

@@ -20,19 +20,19 @@ import (
 type hearsaySelf struct{ *backend }
 
 func (h *hearsaySelf) show(w http.ResponseWriter, r *http.Request) error {
-	info := h.info()
+	info := h.info(h.redactorOf(callerOf(r)))
 	if !callerOf(r).has(allServices) {
 		info.FileServices = nil
 	}
 	return ok(w, info)
 }
 
-func (h *hearsaySelf) info() api.Info {
+func (h *hearsaySelf) info(x redactor) api.Info {
 	notReady := h.agent.Ready() // first, since it may wait for the sync that changes all the rest
 	info := h.agent.Describe()
 	self, stats := h.node.Self(), h.node.Stats()
 	_, hidden := h.listedMembers()
-	info.Self, info.Problems = memberOf(&self), append([]api.AgentProblem{}, h.cfg.Problems(false)...)
+	info.Self, info.Problems = memberOf(&self), h.cfg.Problems(false)
 	info.Self.Maintenance = h.maintenance()[info.Self.ID]
 	info.Root, info.Health, info.Counts = rootOf(&stats), stats.Health, countsOf(&stats)
 	info.Counts.Dead -= hidden[member.Dead]
@@ -51,6 +51,7 @@ func (h *hearsaySelf) info() api.Info {
 	} else {
 		info.Ready = true
 	}
+	x.info(&info)
 	return info
 }
 
@@ -129,27 +130,31 @@ func (h *hearsaySelf) problems(w http.ResponseWriter, r *http.Request) error {
 		}
 		warnOfLoading(w, h.unloaded())
 	}
-	return ok(w, append([]api.AgentProblem{}, h.cfg.Problems(all)...))
+	return ok(w, h.redactorOf(callerOf(r)).problems(h.cfg.Problems(all)))
 }
 
 // healthy fails only for what a restart would mend. Other problems are in the body.
-func (h *hearsaySelf) healthy(w http.ResponseWriter, _ *http.Request) error {
+func (h *hearsaySelf) healthy(w http.ResponseWriter, r *http.Request) error {
 	if err := h.agent.Healthy(); err != nil {
 		return refuse(http.StatusServiceUnavailable, api.ReasonClosed, err.Error())
 	}
-	return answerHealth(w, "ok", h.cfg.Problems(false))
+	return h.answerHealth(w, r, "ok")
 }
 
-func (h *hearsaySelf) ready(w http.ResponseWriter, _ *http.Request) error {
+func (h *hearsaySelf) ready(w http.ResponseWriter, r *http.Request) error {
 	if err := h.agent.Ready(); err != nil {
-		return refuse(http.StatusServiceUnavailable, api.ReasonNotReady, err.Error())
+		return refuse(http.StatusServiceUnavailable, api.ReasonNotReady, h.redactorOf(callerOf(r)).text(err.Error()))
 	}
-	return answerHealth(w, "ready", h.cfg.Problems(false))
+	return h.answerHealth(w, r, "ready")
 }
 
-func answerHealth(w http.ResponseWriter, word string, problems []api.AgentProblem) error {
+func (h *hearsaySelf) answerHealth(w http.ResponseWriter, r *http.Request, word string) error {
+	problems := h.cfg.Problems(false)
 	if i := slices.IndexFunc(problems, func(p api.AgentProblem) bool { return p.Code == api.ProblemAgentHung }); i >= 0 {
 		return refuse(http.StatusServiceUnavailable, api.ReasonClosed, string(problems[i].Code)+": "+problems[i].Cause)
+	}
+	if len(problems) > 0 { // only now, because a hung agent could not list its members
+		problems = h.redactorOf(callerOf(r)).problems(problems)
 	}
 	causes := shapes.Each(problems, func(p *api.AgentProblem) string { return p.Cause })
 	return ok(w, status{word, strings.Join(causes, "; "), problems})

@@ -5,7 +5,9 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
+	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/catalog"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
@@ -72,16 +74,31 @@ func onPath(resource acl.Resource, level acl.Level, value string) permission {
 func onMembers(values ...string) permission {
 	return permission{aboutOf(acl.Node, acl.Read), func(c *caller, r *http.Request) error {
 		for _, value := range values {
-			name := r.PathValue(value)
-			if m, err := lookup(c.server.node, name); err == nil {
-				name = m.Name
-			}
-			if err := c.need(acl.Node, acl.Read, name); err != nil {
+			if err := needMember(c, r.PathValue(value)); err != nil {
 				return err
 			}
 		}
 		return nil
 	}}
+}
+
+// needMember needs node:read on a member. If the caller has given an ID, a refusal does not tell it a hidden name.
+func needMember(c *caller, nameOrID string) error {
+	m, err := lookup(c.server.node, nameOrID)
+	switch {
+	case err == nil && !strings.EqualFold(m.Name, nameOrID):
+		err = c.need(acl.Node, acl.Read, m.Name)
+	case err == nil:
+		return c.need(acl.Node, acl.Read, m.Name)
+	case refusalOf(err).Reason != api.ReasonAmbiguous:
+		return c.need(acl.Node, acl.Read, nameOrID)
+	default: // the error lists the candidates
+		err = cmp.Or(c.need(acl.Node, acl.Read, nameOrID), err)
+	}
+	if err != nil {
+		return c.server.redactorOf(c).refusal(err)
+	}
+	return nil
 }
 
 // Rules are about the names of services, but requests name IDs. The functions below find the
