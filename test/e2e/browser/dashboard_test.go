@@ -82,7 +82,7 @@ func TestDashboard(t *testing.T) {
 	p.setAway(false)
 	p.blameless()
 
-	call(p, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{Width: 390, Height: 800, DeviceScaleFactor: 2, Mobile: true})
+	p.usePhone()
 	dark := []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}}
 	call(p, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: dark})
 	for name, text := range map[string]string{

@@ -85,6 +85,9 @@ func (p *page) explore(path string) {
 	p.wait("rounds follow each other", `document.getElementById("slider").value > 1`)
 	do(p, "press pause", chromedp.Click("#play"))
 
+	at("?loss=33.3%25&dead=14.3%25")
+	p.shows("--loss 0.333 --dead 0.143 ")
+
 	at("?nodes=10000&round=14")
 	p.shows("6,815 of 10,000 know it now.")
 	p.accessible("explorer with 10,000 nodes")
@@ -113,7 +116,7 @@ func (p *page) explore(path string) {
 	p.wait("the next field has the focus", `document.activeElement.name === "fanout"`)
 	p.blameless()
 
-	call(p, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{Width: 390, Height: 800, DeviceScaleFactor: 2, Mobile: true})
+	p.usePhone()
 	dark := []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}, {Name: "prefers-reduced-motion", Value: "reduce"}}
 	call(p, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: dark})
 	at("?nodes=26&fanout=20&loss=0.3&dead=0.3&protocol=push-pull")
@@ -121,6 +124,9 @@ func (p *page) explore(path string) {
 	p.shows("… and ")
 	p.accessible("explorer on a phone")
 	p.wait("the page fits the phone", "document.documentElement.scrollWidth <= innerWidth")
+	p.wait("the text follows its picture", `((gap) => gap >= 0 && gap < 20)(
+		document.getElementById("story").getBoundingClientRect().top - document.querySelector("figure").getBoundingClientRect().bottom)`)
+	p.photograph("explorer-phone.png")
 	p.wait("nothing moves", "document.getAnimations().length === 0")
 	p.blameless()
 }

@@ -215,3 +215,9 @@ func (p *page) photograph(file string) {
 		p.t.Fatal(err)
 	}
 }
+
+// usePhone gives the page the screen of a phone.
+func (p *page) usePhone() {
+	p.t.Helper()
+	call(p, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{Width: 390, Height: 800, DeviceScaleFactor: 2, Mobile: true})
+}

@@ -24,6 +24,7 @@ func TestDashboardShowsProblems(t *testing.T) {
 	}
 	a.expect(t, http.StatusInternalServerError, http.MethodPut, "/v1/hearsay/meta/k", `{"value": "v"}`)
 	p.shows("disk-failing, critical, since ")
+	p.wait("the time has the format of all pages", `/since \d{4}-\d\d-\d\d \d\d:\d\d:\d\d$/.test(document.querySelector("#note-disk-failing small").textContent)`)
 	p.shows(hostile)
 	p.shows("Free some space")
 	p.shows("See this agent's problems at the top of the page.")

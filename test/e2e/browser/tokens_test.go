@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,7 +13,7 @@ import (
 // With rules on, the dashboard asks for a token once, shows what that may read, and says what it lacks.
 func TestTheDashboardWorksWithRules(t *testing.T) {
 	const management, reader, weak = "the-management-token", "aaaaaaaa-2222-4333-8444-555555555555", "bbbbbbbb-2222-4333-8444-555555555555"
-	const blind = "cccccccc-2222-4333-8444-555555555555"
+	const blind, blindAccessor = "cccccccc-2222-4333-8444-555555555555", "dddddddd-2222-4333-8444-555555555555"
 	dir := t.TempDir()
 	binary, file := program(t), filepath.Join(dir, "token")
 	if err := os.WriteFile(file, []byte(management), 0o600); err != nil {
@@ -27,7 +28,7 @@ func TestTheDashboardWorksWithRules(t *testing.T) {
 		{"acl/policy", `{"Name": "p", "Rules": ` + quote(rules) + `}`},
 		{"acl/token", `{"SecretID": "` + reader + `", "Policies": [{"Name": "p"}]}`},
 		{"acl/policy", `{"Name": "q", "Rules": "agent_prefix \"\" { policy = \"read\" }"}`},
-		{"acl/token", `{"SecretID": "` + blind + `", "Policies": [{"Name": "q"}]}`},
+		{"acl/token", `{"AccessorID": "` + blindAccessor + `", "SecretID": "` + blind + `", "Policies": [{"Name": "q"}]}`},
 		{"acl/token", `{"SecretID": "` + weak + `"}`},
 		{"agent/service/register", `{"Name": "web"}`},
 		{"agent/service/register", `{"Name": "hidden"}`},
@@ -82,6 +83,19 @@ func TestTheDashboardWorksWithRules(t *testing.T) {
 	p.lacks("No service is registered")
 	p.photograph("token.png")
 
+	a.send(t, "DELETE", "/v1/acl/token/"+blindAccessor+"?token="+management, "")
+	p.shows("The agent refuses to show the cluster")
+	p.lacks("not responding")
+	enter(reader, "revoked")
+	p.shows("web")
+	p.usePhone()
+	p.fitsTheScreen("the header with a token")
+	p.photograph("token-phone.png")
+	p.signOut()
+	p.click("#token[open] [name=cancel]")
+	p.lacks("web")
+	p.lacks("Sign out")
+
 	// A token that no header can carry may be in the storage of the tab.
 	do(p, "store a bad token", chromedp.Evaluate[chromedp.Void](`sessionStorage.setItem("hearsay-token", "“x”")`))
 	p.reload()
@@ -91,4 +105,15 @@ func TestTheDashboardWorksWithRules(t *testing.T) {
 	enter(management, "")
 	p.shows("hidden")
 	p.wait("no note is left", `document.querySelector("#notes li") === null`)
+}
+
+// signOut presses the button, and waits until the page has been loaded again.
+func (p *page) signOut() {
+	p.t.Helper()
+	p.shows("Sign out")
+	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
+	defer cancel()
+	if _, err := chromedp.RunResponse(ctx, chromedp.Click("#sign-out")); err != nil {
+		p.t.Fatalf("sign out: %v", err)
+	}
 }

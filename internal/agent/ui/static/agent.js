@@ -24,9 +24,10 @@ const livePath = "/v1/hearsay/live";
  * @param {string} path
  * @param {AbortSignal} [signal]
  * @param {RequestInit} [request] its method and body
+ * @param {(why: string) => void} [denied] is called before the reader is asked for a token
  * @returns {Promise<Response>}
  */
-export async function ask(path, signal, request) {
+export async function ask(path, signal, request, denied) {
 	for (;;) {
 		const sent = token();
 		// Authorization is left to the browser, which may have a password for a proxy.
@@ -40,9 +41,16 @@ export async function ask(path, signal, request) {
 		}
 		const { error, reason = answer.headers.get("X-Hearsay-Reason") } = problemIn(await answer.text());
 		if (reason === "token_required" || (reason === "permission_denied" && path === livePath)) {
-			const why = !sent ? "" : reason === "token_required" ? "This agent does not know that token." : error;
-			if (sent !== token() || await (request ? askToken : offerToken)(why)) { // another one may have been entered meanwhile
+			const why = !sent ? "" : reason === "token_required" ? "This agent does not know that token. It may be mistyped, revoked or expired." : error;
+			if (sent !== token()) { // another one has been entered meanwhile
 				continue;
+			}
+			denied?.(why || error);
+			if (await (request ? askToken : offerToken)(why)) {
+				continue;
+			}
+			if (why) {
+				throw new Refused(answer.status, why);
 			}
 		}
 		throw new Refused(answer.status, error);
@@ -106,19 +114,26 @@ export async function follow(path, signal, on, patience) {
 		document.addEventListener("visibilitychange", () => turn.abort(), { signal: turn.signal });
 		let timer = 0;
 		let refusal = "";
+		let hasEnded = false;
 		const expect = () => {
 			clearTimeout(timer);
 			timer = patience ? setTimeout(() => turn.abort(new TypeError("the agent is silent")), patience) : 0;
 		};
 		try {
 			expect();
-			const answer = await ask(path, turn.signal);
+			const answer = await ask(path, turn.signal, undefined, (why) => {
+				clearTimeout(timer); // the agent has answered, and the reader may take a while
+				on.lost?.(why);
+			});
 			pause = 100;
 			on.open?.();
+			let hasEvents = false;
 			for await (const [name, data] of events(/** @type {ReadableStream<Uint8Array>} */ (answer.body))) {
 				on.event(name, data);
+				hasEvents = true;
 				expect();
 			}
+			hasEnded = hasEvents;
 		} catch (error) {
 			if (signal.aborted) {
 				return;
@@ -135,7 +150,9 @@ export async function follow(path, signal, on, patience) {
 			clearTimeout(timer);
 			turn.abort();
 		}
-		on.lost?.(refusal);
+		if (!hasEnded) { // the agent ends a stream when the token's rights change, and the next request tells what they are
+			on.lost?.(refusal);
+		}
 		await new Promise((resolve) => setTimeout(resolve, pause));
 	}
 }

@@ -1,7 +1,7 @@
 // The cluster as this page knows it, from one stream of its agent.
 
 import { follow } from "./agent.js";
-import { statusOf } from "./checks.js";
+import { concernsNode, statusOf } from "./checks.js";
 import { setTime, since } from "./format.js";
 
 /** @typedef {import("./checks.js").Check} Check */
@@ -60,7 +60,8 @@ const pulsesMax = 300;
 
 /**
  * Cluster keeps what the stream tells. It dispatches "members" and "pulse" when these have changed,
- * "checks" when a page has read the failing checks, "rumors" with some messages that have come, and "link" when the agent is lost or back.
+ * "checks" when a page has read the failing checks, "rumors" with some messages that have come, "link" when the agent is lost or back,
+ * and "focus" when the page of a member has been opened.
  *
  * @extends {EventTarget}
  */
@@ -79,6 +80,8 @@ export class Cluster extends EventTarget {
 	/** What a demonstration adds to the page of the cluster.
 	 * @type {HTMLElement | undefined} */
 	exhibit;
+	/** The ID of the member whose page is open; empty on other pages. */
+	focused = "";
 	/** The members that "hearsay members" lists, by ID. It drops those that left long ago, and has the versions.
 	 * @type {Map<string, Member>} */
 	listed = new Map();
@@ -89,6 +92,18 @@ export class Cluster extends EventTarget {
 	/** @returns {Pulse | undefined} */
 	get pulse() {
 		return this.pulses.at(-1);
+	}
+
+	/**
+	 * Notes that the page of a member is open, until a signal is aborted.
+	 *
+	 * @param {string} id
+	 * @param {AbortSignal} signal
+	 */
+	focus(id, signal) {
+		this.focused = id;
+		signal.addEventListener("abort", () => { this.focused = ""; });
+		this.dispatchEvent(new Event("focus"));
 	}
 
 	/** @param {AbortSignal} signal */
@@ -247,7 +262,8 @@ export function moodOf(m, failing = []) {
 	if (!failing) {
 		return own === "alive" ? "unknown" : own;
 	}
-	const worst = failing.length > 0 ? statusOf(failing[0]) : "passing";
+	const check = failing.find(concernsNode);
+	const worst = check ? statusOf(check) : "passing";
 	return own === "left" || worst === "passing" || moods.indexOf(own) > moods.indexOf(worst) ? own : worst;
 }
 
@@ -270,6 +286,7 @@ export function byMood(cluster) {
 export function troubleOf(m, all) {
 	const accuser = all.get(m.accuser ?? "")?.name;
 	switch (true) {
+	case m.replaced: return "It was replaced by another member with the same name.";
 	case m.state === "left": return "It has left the cluster.";
 	case m.unreachable: return "No member can reach this node. It may be dead, or behind a partition.";
 	case m.state === "suspect": return accuser ? `${accuser} could not reach it.` : "It could not be reached.";
@@ -285,14 +302,7 @@ export function troubleOf(m, all) {
 /**
  * @param {Map<string, Member>} all
  * @returns {Member[]} the members that are or should be there: none that left, and none that was replaced
- *   by a living one of its name
  */
 export function present(all) {
-	const living = new Set();
-	for (const m of all.values()) {
-		if (isLive(m)) {
-			living.add(m.name);
-		}
-	}
-	return [...all.values()].filter((m) => m.state !== "left" && !(m.state === "dead" && living.has(m.name)));
+	return [...all.values()].filter((m) => m.state !== "left" && !m.replaced);
 }

@@ -110,7 +110,8 @@ export function remainder(found, shown, none) {
 }
 
 /**
- * Asks before a change, and makes it. If the agent refuses, the dialog stays and says why.
+ * Asks before a change, and makes it. If the agent refuses, the dialog stays and says why. If the reader closes the dialog
+ * before the agent has answered, the signal is aborted. That cannot take back a request that was sent, so a warning follows.
  *
  * @param {object} question
  * @param {string} question.title
@@ -118,7 +119,7 @@ export function remainder(found, shown, none) {
  * @param {string} question.verb on the button
  * @param {HTMLElement[]} [question.fields]
  * @param {boolean} [question.danger]
- * @param {() => Promise<unknown>} change
+ * @param {(signal: AbortSignal) => Promise<unknown>} change
  * @returns {Promise<boolean>} whether it was made
  */
 export function confirmed({ title, text, verb, fields = [], danger }, change) {
@@ -127,11 +128,13 @@ export function confirmed({ title, text, verb, fields = [], danger }, change) {
 	const cancel = h("button", { type: "button", class: "plain", name: "cancel", autofocus: fields.length === 0, onclick: () => dialog.close() }, "Cancel");
 	const form = h("form", { method: "dialog" }, h("h2", { id: "confirm-title" }, title), ...fields, h("p", { class: "quiet" }, text), problem, h("div", { class: "actions" }, cancel, go));
 	const dialog = h("dialog", { id: "confirm", "aria-labelledby": "confirm-title" }, form);
+	const closed = new AbortController();
 	form.addEventListener("submit", async (e) => {
 		e.preventDefault();
 		go.disabled = true;
+		problem.textContent = "";
 		try {
-			await change();
+			await change(closed.signal);
 			dialog.close("done");
 		} catch (error) {
 			problem.textContent = error instanceof Refused ? error.message : "The agent is not responding. The change may or may not have been made.";
@@ -145,8 +148,27 @@ export function confirmed({ title, text, verb, fields = [], danger }, change) {
 	return new Promise((resolve) => dialog.addEventListener("close", () => {
 		removeEventListener("hashchange", leave);
 		dialog.remove();
-		resolve(dialog.returnValue === "done");
+		closed.abort();
+		const isDone = dialog.returnValue === "done";
+		if (go.disabled && !isDone) {
+			warn("The change may still be made", `The agent had not answered "${title}" when you left the dialog. A request cannot be taken back once it is sent, so check the result when the agent responds.`);
+		}
+		resolve(isDone);
 	}));
+}
+
+/**
+ * Shows a warning until the reader closes it.
+ *
+ * @param {string} title
+ * @param {string} text
+ */
+function warn(title, text) {
+	/** @type {HTMLDialogElement} */
+	const dialog = h("dialog", { id: "warning", role: "alertdialog", "aria-labelledby": "warning-title", onclose: () => dialog.remove() },
+		h("form", { method: "dialog" }, h("h2", { id: "warning-title" }, title), h("p", {}, text), h("div", { class: "actions" }, h("button", {}, "Close"))));
+	document.body.append(dialog);
+	dialog.showModal();
 }
 
 /**
@@ -170,7 +192,7 @@ export class Maintenance {
 			const question = enable
 				? { title: `Put ${what} into maintenance?`, text: "Clients will no longer find it by DNS or among passing instances.", verb: "Start maintenance", fields: [h("label", {}, "Reason", reason)], danger: true }
 				: { title: `End the maintenance of ${what}?`, text: "Clients will find it again if its checks pass.", verb: "End maintenance" };
-			if (await confirmed(question, () => ask(`${path}?enable=${enable}&reason=${encodeURIComponent(reason.value)}`, undefined, { method: "PUT" }))) {
+			if (await confirmed(question, (signal) => ask(`${path}?enable=${enable}&reason=${encodeURIComponent(reason.value)}`, signal, { method: "PUT" }))) {
 				changed();
 			}
 		});

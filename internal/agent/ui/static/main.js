@@ -5,7 +5,7 @@ import { Cluster } from "./cluster.js";
 import { h } from "./dom.js";
 import { counted } from "./format.js";
 import { showNotes } from "./notes.js";
-import { askToken } from "./token.js";
+import { askToken, signOut, token, tokens } from "./token.js";
 import { keepPosition, pathParts } from "./view.js";
 import { clusterPage } from "./views/cluster.js";
 import { eventsPage } from "./views/events.js";
@@ -123,6 +123,10 @@ element("change-token").addEventListener("click", async () => {
 		open();
 	}
 });
+const showSignOut = () => { element("sign-out").hidden = !token(); };
+tokens.addEventListener("change", showSignOut);
+showSignOut();
+element("sign-out").addEventListener("click", signOut);
 element("skip").addEventListener("click", (e) => {
 	e.preventDefault(); // the fragment of the address names the page
 	element("main").focus();

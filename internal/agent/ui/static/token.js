@@ -25,6 +25,12 @@ export function token() {
 	return sendable.test(kept) ? kept : "";
 }
 
+/** Forgets the token, and everything that the pages have read with it. */
+export function signOut() {
+	sessionStorage.removeItem(key);
+	location.reload();
+}
+
 /**
  * Asks for a token. The earlier one stays unless the reader enters another.
  *

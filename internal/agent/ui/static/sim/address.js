@@ -43,7 +43,7 @@ export function read(query) {
 	const share = (name) => {
 		const text = query.get(name)?.trim() ?? "";
 		const [, digits = "", percent] = /^(\d*\.?\d*)\s*(%?)$/.exec(text) ?? [];
-		const value = Number(digits) / (percent ? 100 : 1);
+		const value = Number((Number(digits) / (percent ? 100 : 1)).toPrecision(12)); // 33.3 / 100 is 0.33299999999999996
 		if (text === "" || (/\d/.test(digits) && value <= most[name])) {
 			return value;
 		}

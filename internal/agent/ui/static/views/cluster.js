@@ -1,14 +1,14 @@
 // The cluster at a glance: its state in numbers, a map, what needs attention, and the members.
 
 import { get, repeat } from "../agent.js";
-import { complaint, instanceLink, statusOf } from "../checks.js";
-import { byMood, moods, present, stateOf, troubleOf } from "../cluster.js";
+import { complaints, concernsNode, instanceLink, isNodeMaintenance, nodeLink, statusOf } from "../checks.js";
+import { byMood, isLive, moods, present, stateOf, troubleOf } from "../cluster.js";
 import { wordOf } from "../controls.js";
 import { fill, h, list } from "../dom.js";
 import { brief, counted, some, withClocks } from "../format.js";
 import { Picture } from "../picture.js";
 import { followChecks, memberList } from "./members.js";
-import { partsOf, statuses, words } from "./services.js";
+import { partsOf, stateOfService, statuses, words } from "./services.js";
 
 /** @typedef {import("../cluster.js").Member} Member */
 /** @typedef {import("../cluster.js").Cluster} Cluster */
@@ -19,6 +19,8 @@ import { partsOf, statuses, words } from "./services.js";
 
 /** How many troubles are listed. */
 const troublesMax = 20;
+/** How many characters of a check's output are shown. An HTTP check spends up to half of them on its URL and status. */
+const outputMax = 240;
 /** From how many on dead members are one line. */
 const deadMany = 4;
 /** Up to how many members the failing links are asked for: each member has to answer. */
@@ -65,10 +67,11 @@ export function clusterPage({ root, cluster, signal }) {
 			h("a", { href: "#/members", class: link.state === "up" ? "alive" : "critical" }, h("span", { class: "mark" }), h("b", {}, link.datacenter), h("span", { class: "word" }, link.state),
 				h("small", {}, `gateway ${link.gateway || "-"}: ${link.state === "up" ? `round trip ${(1000 * link.rtt_seconds).toFixed(1)} ms` : link.problem ?? "no probe has completed yet"}`)),
 		], () => h("li"));
+		const live = new Set(members.filter(isLive).map((m) => m.id));
 		const drawn = new Set(members.map(mood));
 		fill(caption, [
 			...moods.filter((m) => drawn.has(m)).map((m) => h("span", { class: m }, h("span", { class: "mark" }), legend[m] ?? m)),
-			links.length > 0 && h("span", { class: "link" }, h("span", { class: "mark" }), "no direct connection"),
+			links.some((ends) => ends.every((id) => live.has(id))) && h("span", { class: "link" }, h("span", { class: "mark" }), "no direct connection"),
 		]);
 		list(troubles, found.slice(0, troublesMax), (t) => t.key, (t) => [
 			h("a", { href: t.href, class: t.mood }, h("span", { class: "mark" }), h("b", {}, t.name), h("span", { class: "word" }, t.mood), h("small", {}, t.text)),
@@ -102,8 +105,7 @@ export function clusterPage({ root, cluster, signal }) {
 		canvas.style.cursor = dot ? "pointer" : "";
 		tip.hidden = !dot;
 		if (dot) {
-			const [worst] = cluster.checksOf(dot.member);
-			tip.textContent = `${dot.member.name}: ${worst ? complaint(worst) : stateOf(dot.member)}`;
+			tip.textContent = `${dot.member.name}: ${complaints(cluster.checksOf(dot.member)) || stateOf(dot.member)}`;
 			tip.style.left = `${Math.min(dot.x + 14, canvas.clientWidth - tip.offsetWidth - 4)}px`;
 			tip.style.top = `${Math.max(dot.y - 34, 4)}px`;
 		}
@@ -130,12 +132,13 @@ function numbers(cluster, members, services) {
 	 * @param {string} page
 	 * @param {number | undefined} total
 	 * @param {[string, number][]} parts by status, the worst first
+	 * @param {string} [query] that makes the page count as the tile does
 	 */
-	const tile = (title, page, total, parts) => {
+	const tile = (title, page, total, parts, query = "") => {
 		const occurring = parts.filter(([, n]) => n > 0);
 		return h("div", { class: `panel tile ${occurring[0]?.[0] ?? ""}` },
 			h("a", { href: `#/${page}`, class: "total" }, h("strong", {}, total?.toLocaleString("en") ?? "–"), ` ${title}${total === 1 ? "" : "s"}`),
-			h("p", {}, ...occurring.map(([status, n]) => h("a", { href: `#/${page}?status=${status}`, class: status }, h("span", { class: "mark" }), `${n.toLocaleString("en")} ${wordOf(status)}`))));
+			h("p", {}, ...occurring.map(([status, n]) => h("a", { href: `#/${page}?status=${status}${query}`, class: status }, h("span", { class: "mark" }), `${n.toLocaleString("en")} ${wordOf(status)}`))));
 	};
 	/** @type {(all: readonly string[], of: string[]) => [string, number][]} */
 	const tally = (all, of) => all.map((status) => [status, of.filter((s) => s === status).length]);
@@ -143,21 +146,10 @@ function numbers(cluster, members, services) {
 	const sum = (/** @type {[string, number][]} */ counts) => counts.reduce((total, [, n]) => total + n, 0);
 	return [
 		tile("member", "members", members.length || undefined, tally([...moods].reverse(), members.map((m) => cluster.moodOf(m)))),
-		tile("service", "services", services?.length, tally(statuses, (services ?? []).map(stateOfService))),
+		tile("service", "services", services?.length, tally(statuses, (services ?? []).map(stateOfService)), "&of=service"),
 		tile("instance", "services", services && sum(parts), statuses.map((status) => [status, sum(parts.filter(([s]) => s === status))])),
 		tile("KV key", "facts", cluster.pulse?.info.shared_facts, []),
 	];
-}
-
-/**
- * @param {Summary} s
- * @returns {string} the status of its best healthy instance, or else that of its worst instance
- */
-function stateOfService(s) {
-	if (s.passing > 0) {
-		return "passing";
-	}
-	return s.warning > 0 ? "warning" : partsOf(s)[0]?.[0];
 }
 
 /**
@@ -204,34 +196,46 @@ function outagesOf(services) {
  * @param {Member[]} members
  * @param {AgentProblem[]} problems of all agents
  * @param {Summary[]} services
- * @returns {Trouble[]} one for each outage of a service, one for each problem of another agent, one for each member or external node in trouble, and one for many that are dead; the worst first
+ * @returns {Trouble[]} one for each outage of a service, problem of another agent, member or external node in trouble, and instance in
+ *   maintenance. Many members that are gone for the same reason share one. The worst come first.
  */
 function troublesOf(cluster, members, problems, services) {
 	const partition = (cluster.pulse?.info.missing ?? 0) > 0;
 	const sick = members.filter((m) => needsAttention(cluster, m)).sort(byMood(cluster));
-	const gone = sick.filter((m) => m.state === "dead" || m.unreachable);
-	const together = new Set(gone.length >= deadMany ? gone : []);
+	// A member that has crashed, or has died before the others, is not held.
+	const byCause = Map.groupBy(sick.filter((m) => m.state === "dead" || m.unreachable), (m) => (partition && (m.held || m.unreachable) ? "partition" : "silence"));
+	const groups = [...byCause].filter(([, gone]) => gone.length >= deadMany);
+	const grouped = new Set(groups.flatMap(([, gone]) => gone));
 	const names = new Set([...cluster.members.values()].map((m) => m.name));
 	/** @type {Trouble[]} */
-	const all = sick.filter((m) => !together.has(m)).map((m) => {
-		const checks = cluster.checksOf(m);
+	const all = sick.filter((m) => !grouped.has(m)).map((m) => {
+		const checks = cluster.checksOf(m).filter(concernsNode);
 		const own = troubleOf(m, cluster.members);
 		const href = `#/member/${m.id}`;
 		return { key: m.id, mood: cluster.moodOf(m), name: m.name, text: [own, checks.length > 0 && worstOf(checks)].filter(Boolean).join(" "), href: own ? href : linkOf(checks[0], href) };
 	});
-	for (const [name, checks] of cluster.failing ?? []) {
+	const failing = members.flatMap((m) => cluster.checksOf(m));
+	for (const [name, ofNode] of cluster.failing ?? []) {
 		if (!names.has(name)) {
-			all.push({ key: `external ${name}`, mood: statusOf(checks[0]), name, text: `External node. ${worstOf(checks)}`, href: linkOf(checks[0], "#/services") });
+			failing.push(...ofNode);
+			const checks = ofNode.filter(concernsNode);
+			if (checks.length > 0) {
+				all.push({ key: `external ${name}`, mood: statusOf(checks[0]), name, text: `External node. ${worstOf(checks)}`, href: linkOf(checks[0], nodeLink(name)) });
+			}
 		}
+	}
+	for (const c of failing.filter((c) => !concernsNode(c))) {
+		const text = `The instance ${c.ServiceID} on ${c.Node} is in maintenance: ${brief(c.Notes, outputMax)}`;
+		all.push({ key: JSON.stringify([c.Node, c.CheckID]), mood: "maintenance", name: c.ServiceName, text, href: instanceLink(c.ServiceName, c.Node, c.ServiceID) });
 	}
 	for (const p of problems) {
 		if (p.node_id !== cluster.pulse?.info.self.id && cluster.members.has(p.node_id)) {
 			all.push({ key: `${p.node_id} ${p.code}`, mood: p.severity === "critical" ? "critical" : "warning", name: p.node, text: `${p.code}: ${withClocks(p.cause)}. ${cluster.pulse?.info.demo ? "" : p.remedy}`, href: `#/member/${p.node_id}` });
 		}
 	}
-	if (together.size > 0) {
-		const who = some(gone.map((m) => m.name), 5);
-		all.push({ key: "many", mood: "dead", name: counted(gone.length, "member"), href: "#/members", text: `${partition ? "They became unreachable at the same time, so the network may be partitioned." : "These members are not responding:"} ${who}.` });
+	for (const [cause, gone] of groups) {
+		const text = cause === "partition" ? "They became unreachable at the same time, so the network may be partitioned:" : "These members are not responding:";
+		all.push({ key: cause, mood: "dead", name: counted(gone.length, "member"), href: "#/members", text: `${text} ${some(gone.map((m) => m.name), 5)}.` });
 	}
 	const rank = (/** @type {Trouble} */ t) => moods.findIndex((m) => m === t.mood);
 	return [...outagesOf(services), ...all].sort((a, b) => rank(b) - rank(a));
@@ -239,8 +243,9 @@ function troublesOf(cluster, members, problems, services) {
 
 /** @param {Check[]} checks of one node, the worst first */
 function worstOf(checks) {
-	const output = brief(checks[0].Output || checks[0].Notes || "", 120);
-	return `${complaint(checks[0])}${output ? `: ${output}` : "."}${checks.length > 1 ? ` (and ${counted(checks.length - 1, "other check")})` : ""}`;
+	const output = brief(checks[0].Output || checks[0].Notes || "", outputMax);
+	const others = checks.slice(1).filter((c) => !isNodeMaintenance(c)).length;
+	return `${complaints(checks)}${output ? `: ${output}` : "."}${others > 0 ? ` (and ${counted(others, "other check")})` : ""}`;
 }
 
 /**
@@ -257,7 +262,7 @@ function linkOf(c, otherwise) {
  * @returns {[string, string][]} the IDs of those that did not reach each other directly
  */
 function failingLinks(reach, members) {
-	const ids = new Map([...members.values()].filter((m) => m.state !== "dead").map((m) => [m.name, m.id]));
+	const ids = new Map([...members.values()].filter(isLive).map((m) => [m.name, m.id]));
 	return reach.rows.flatMap(({ from, to }) => Object.entries(to).filter(([name, path]) => ids.has(name) && path !== "direct" && path !== "repeated")
 		.map(([name]) => /** @type {[string, string]} */ ([ids.get(from) ?? "", ids.get(name)])));
 }

@@ -108,10 +108,10 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 
 /**
  * @param {string} key
- * @param {AbortSignal} [signal]
+ * @param {AbortSignal} signal
  * @returns {Promise<Change[]>} what the key holds now
  */
-function read(key, signal = new AbortController().signal) {
+function read(key, signal) {
 	return current(`/v1/hearsay/watch?key=${encodeURIComponent(key)}`, signal);
 }
 
@@ -144,14 +144,15 @@ function whyNotEditable({ value = "", flags = 0 }) {
 
 /**
  * @param {string} key
+ * @param {AbortSignal} signal
  * @param {RequestInit} request
  * @param {string} [query]
  */
-async function change(key, request, query = "") {
+async function change(key, signal, request, query = "") {
 	if (key === "." || key === "..") { // a browser takes these for steps of the path, however they are escaped
 		throw new Refused(400, `A browser cannot change the key "${key}". Use "hearsay kv".`);
 	}
-	await ask(`/v1/kv/${encodeURIComponent(key)}${query}`, undefined, request);
+	await ask(`/v1/kv/${encodeURIComponent(key)}${query}`, signal, request);
 }
 
 /** @param {string} folder */
@@ -159,11 +160,11 @@ async function createKey(folder) {
 	const key = h("input", { name: "key", value: folder, required: true, autocapitalize: "off", spellcheck: "false" });
 	const value = h("textarea", { name: "value", rows: 8, spellcheck: "false" });
 	const question = { title: "New key", text: "The key will be replicated to all members of the cluster.", verb: "Create", fields: [h("label", {}, "Key", key), h("label", {}, "Value", value)] };
-	if (await confirmed(question, async () => {
-		if ((await read(key.value)).some((c) => c.kind === "set")) {
+	if (await confirmed(question, async (signal) => {
+		if ((await read(key.value, signal)).some((c) => c.kind === "set")) {
 			throw new Refused(409, "This key already exists. Select it in the list to edit it.");
 		}
-		await change(key.value, { method: "PUT", body: value.value });
+		await change(key.value, signal, { method: "PUT", body: value.value });
 	})) {
 		location.hash = keyLink(key.value);
 	}
@@ -175,20 +176,20 @@ function editKey(fact) {
 	value.value = textOf(fact.value ?? "");
 	const text = `All members of the cluster will get the new value.${fact.expires || fact.leased ? " It will have no TTL and no lease." : ""}`;
 	let seen = fact.dot;
-	return confirmed({ title: `Edit ${fact.key}`, text, verb: "Save", fields: [h("label", {}, "Value", value)] }, async () => {
-		const latest = (await read(fact.key)).find((c) => c.kind === "set")?.dot;
+	return confirmed({ title: `Edit ${fact.key}`, text, verb: "Save", fields: [h("label", {}, "Value", value)] }, async (signal) => {
+		const latest = (await read(fact.key, signal)).find((c) => c.kind === "set")?.dot;
 		if (latest !== seen) {
 			seen = latest;
 			throw new Refused(409, "The key has changed since you began to edit it. Save again to overwrite that change.");
 		}
-		await change(fact.key, { method: "PUT", body: value.value }, `?flags=${fact.flags ?? 0}`);
+		await change(fact.key, signal, { method: "PUT", body: value.value }, `?flags=${fact.flags ?? 0}`);
 	});
 }
 
 /** @param {string} key */
 function deleteKey(key) {
 	return confirmed({ title: `Delete ${key}?`, text: "It will be deleted on all members of the cluster. This cannot be undone.", verb: "Delete", danger: true },
-		() => change(key, { method: "DELETE" }));
+		(signal) => change(key, signal, { method: "DELETE" }));
 }
 
 /**

@@ -1,12 +1,12 @@
 // One member: what it is, what it says of itself, and why this agent believes what it does of it.
 
-import { get, repeat } from "../agent.js";
-import { complaint, instanceLink, statusOf, worstFirst } from "../checks.js";
+import { get, Refused, repeat } from "../agent.js";
+import { complaints, isNodeMaintenance } from "../checks.js";
 import { isLive, moodOf, stateOf, troubleOf } from "../cluster.js";
 import { badge, Maintenance, terms } from "../controls.js";
 import { fill, h, list, table } from "../dom.js";
 import { clock, duration } from "../format.js";
-import { checkTable } from "./services.js";
+import { externalNodePage, Offerings } from "./node.js";
 
 /** @typedef {{ time: string, last: string, times: number, kind: string, text: string, by?: string, by_name?: string, names?: string[] }} Step */
 /** @typedef {import("../checks.js").Check} Check */
@@ -19,9 +19,17 @@ const moods = /** @type {[RegExp, string][]} */ ([
 ]);
 
 /** @type {import("../main.js").Page} */
-export async function memberPage({ root, cluster, name, signal }) {
-	const path = encodeURIComponent(name);
-	const first = await get(`/v1/hearsay/members/${path}`, signal);
+export async function memberPage(place) {
+	const { root, cluster, name, signal } = place;
+	const first = await get(`/v1/hearsay/members/${encodeURIComponent(name)}`, signal).catch((error) => {
+		if (!(error instanceof Refused) || error.status !== 404) {
+			throw error;
+		}
+	});
+	if (!first) {
+		return externalNodePage(place);
+	}
+	cluster.focus(first.id, signal);
 	const head = h("div", { class: "head" });
 	const state = h("span");
 	const facts = h("dl");
@@ -29,13 +37,10 @@ export async function memberPage({ root, cluster, name, signal }) {
 	const note = h("p", { class: "quiet" });
 	const meta = table(["Key", "Value"], "Metadata of the member");
 	const noMeta = h("p", { class: "quiet" });
-	const services = table(["Instance", "Port", "Status"], "Services of the member");
-	const noServices = h("p", { class: "quiet" });
-	const tests = checkTable("Checks of the member and of its services", cluster);
+	const offerings = new Offerings(first.name, cluster);
 	root.append(head, h("div", { class: "columns" },
 		h("div", { class: "stack" },
-			h("section", { class: "panel" }, h("h2", {}, "Checks"), tests.table),
-			h("section", { class: "panel" }, h("h2", {}, "Services"), services.table, noServices),
+			...offerings.panels,
 			h("section", { class: "panel" }, h("h2", {}, "What happened"), note, story)),
 		h("div", { class: "stack" },
 			h("section", { class: "panel" }, h("h2", {}, "Identity"), facts),
@@ -50,32 +55,23 @@ export async function memberPage({ root, cluster, name, signal }) {
 	const show = () => {
 		m = cluster.members.get(first.id) ?? m;
 		const checks = isLive(m) && failing || [];
-		fill(state, [badge(moodOf(m, failing && checks)), h("span", { class: "quiet" }, " ", troubleOf(m, cluster.members), " ", checks.length > 0 && `${complaint(checks[0])}.`)]);
+		const successor = m.replaced && [...cluster.members.values()].find((other) => other.name === m.name && !other.replaced);
+		fill(state, [
+			badge(moodOf(m, failing && checks)), h("span", { class: "quiet" }, " ", troubleOf(m, cluster.members), " ", checks.length > 0 && `${complaints(checks)}.`),
+			successor && h("a", { href: `#/member/${successor.id}` }, `See the new ${m.name}`),
+		]);
+		for (const panel of offerings.panels) {
+			panel.hidden = Boolean(m.replaced || (m.conflict && !m.self)); // the catalog has those of the member that holds the name
+		}
 		maintenance.element.hidden = !isLive(m) || !failing;
-		maintenance.show(m.self, checks.some((c) => !c.ServiceID && statusOf(c) === "maintenance"));
+		maintenance.show(m.self, checks.some(isNodeMaintenance));
 		fill(facts, terms([
 			["Gossip", stateOf(m)], ["Address", (m.addresses ?? [m.address]).join(", ")], ["Version", version], ["Zone", m.zone],
 			["Round trip from here", m.self ? "none (this agent)" : rtt], ["Started", clock(m.epoch * 1000 / 256)], ["ID", m.id],
 		]));
 	};
 	const showServices = async () => {
-		/** @type {Check[]} */
-		const checks = await get(`/v1/health/node/${encodeURIComponent(first.name)}`, signal);
-		const node = await get(`/v1/catalog/node/${encodeURIComponent(first.name)}`, signal);
-		failing = checks.filter((c) => c.Status !== "passing" && c.CheckID !== "serfHealth").sort(worstFirst);
-		const bad = checks.filter((c) => c.Status !== "passing").sort(worstFirst);
-		/** @type {{ ID: string, Service: string, Port: number }[]} */
-		const offered = Object.values(node?.Services ?? {});
-		list(services.body, offered, (s) => s.ID, (s) => {
-			const worst = bad.find((c) => c.ServiceID === s.ID || !c.ServiceID); // a check of the node counts for all its services
-			return [
-				h("td", {}, h("a", { href: instanceLink(s.Service, first.name, s.ID) }, s.ID), s.ID !== s.Service && h("div", { class: "quiet" }, s.Service)),
-				h("td", {}, s.Port || ""), h("td", {}, badge(worst ? statusOf(worst) : "passing")),
-			];
-		}, () => h("tr"));
-		tests.show(checks);
-		services.table.hidden = offered.length === 0;
-		noServices.textContent = offered.length > 0 ? "" : isLive(m) ? cluster.none(["service"], "This member has no services.") : "No service of this member is listed.";
+		({ failing } = await offerings.refresh(isLive(m) ? cluster.none(["service"], "This member has no services.") : "No service of this member is listed.", signal));
 		show();
 	};
 	const maintenance = new Maintenance(first.name, "/v1/agent/maintenance", showServices);

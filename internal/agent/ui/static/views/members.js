@@ -1,7 +1,7 @@
 // The list of members, with their addresses and versions.
 
 import { get, Refused, repeat } from "../agent.js";
-import { complaint, failingChecks } from "../checks.js";
+import { complaints, failingChecks } from "../checks.js";
 import { byMood, moods, present, stateOf } from "../cluster.js";
 import { badge, Finder, remainder } from "../controls.js";
 import { h, list, table } from "../dom.js";
@@ -61,7 +61,7 @@ export function memberList(cluster, signal) {
 		list(roll.body, found.slice(0, listMax), (m) => m.id, (m) => {
 			return [
 				h("td", {}, h("a", { href: `#/member/${m.id}` }, m.name), m.self && h("small", { class: "quiet" }, " (this agent)")),
-				h("td", {}, badge(cluster.moodOf(m)), checks(m).length > 0 && h("small", { class: "quiet" }, ` ${complaint(checks(m)[0])}`)),
+				h("td", {}, badge(cluster.moodOf(m)), checks(m).length > 0 && h("small", { class: "quiet" }, ` ${complaints(checks(m))}`)),
 				h("td", { class: "code" }, m.address), h("td", { class: "code" }, versionOf(m)), h("td", {}, m.zone),
 				h("td", { class: "quiet" }, stateOf(m)),
 			];

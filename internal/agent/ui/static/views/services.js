@@ -1,10 +1,11 @@
 // Services and their instances with their effective status, and the reason for it.
 
 import { get, repeat } from "../agent.js";
-import { instanceLink, statusOf as statusOfCheck, worstFirst } from "../checks.js";
+import { checksOfNode, instanceLink, nodeLink, statusOf as statusOfCheck, worstFirst } from "../checks.js";
 import { badge, Finder, Maintenance, remainder, terms } from "../controls.js";
 import { fill, h, list, table } from "../dom.js";
-import { brief, counted } from "../format.js";
+import { brief, counted, withClocks } from "../format.js";
+import { parameter, setParameter } from "../view.js";
 
 /** @typedef {{ name: string, tags: string[], passing: number, warning: number, critical: number, maintenance: number, lost: number, last_resort: number }} Summary */
 /** @typedef {{ id: string, node: string, address: string, tags: string[], meta: Record<string, string> | null, status: string, reason: string, held: boolean, lost: boolean }} Instance */
@@ -23,9 +24,13 @@ export function servicesPage({ root, cluster, signal }) {
 	const note = h("p", { class: "empty", role: "status" }, "Loading");
 	/** @type {Summary[]} */
 	let all = [];
-	const rank = (/** @type {Summary} */ s) => statuses.indexOf(partsOf(s)[0]?.[0] ?? "passing");
+	const scope = h("select", { name: "of", "aria-label": "Which status to filter by" },
+		h("option", { value: "" }, "Status of any instance"), h("option", { value: "service", selected: parameter("of") === "service" }, "Status of the service"));
+	/** @type {(s: Summary) => string[]} the worst first */
+	const statusesOf = (s) => (scope.value === "service" ? [stateOfService(s)] : partsOf(s).map(([status]) => status));
+	const rank = (/** @type {Summary} */ s) => statuses.indexOf(statusesOf(s)[0] ?? "passing");
 	const show = () => {
-		const found = finder.select(all, (s) => [s.name, ...s.tags], (s, status) => partsOf(s).some(([has]) => has === status)).sort((a, b) => rank(a) - rank(b));
+		const found = finder.select(all, (s) => [s.name, ...s.tags], (s, status) => statusesOf(s).includes(status)).sort((a, b) => rank(a) - rank(b));
 		services.table.hidden = found.length === 0;
 		note.textContent = remainder(found.length, listMax, all.length > 0 ? "No matching services." : cluster.none(["service", "node"], "No service is registered yet. \"hearsay register\" adds one."));
 		list(services.body, found.slice(0, listMax), (s) => s.name, (s) => [
@@ -36,6 +41,11 @@ export function servicesPage({ root, cluster, signal }) {
 	};
 	/** @type {Finder<Summary>} */
 	const finder = new Finder("Find services", "Name or tag", statuses, show);
+	finder.element.append(scope);
+	scope.addEventListener("change", () => {
+		setParameter("of", scope.value);
+		show();
+	});
 	root.append(h("h1", {}, "Services"), h("section", { class: "panel" }, finder.element, services.table, note));
 	repeat(2000, signal, async () => {
 		all = await get("/v1/hearsay/services", signal);
@@ -51,6 +61,17 @@ export function servicesPage({ root, cluster, signal }) {
 export function partsOf(s) {
 	const counts = [s.critical, s.lost, s.last_resort, s.warning, s.maintenance, s.passing];
 	return statuses.map((status, i) => /** @type {[string, number]} */ ([status, counts[i]])).filter(([, n]) => n > 0);
+}
+
+/**
+ * @param {Summary} s
+ * @returns {string} the status of its best healthy instance, or else that of its worst instance
+ */
+export function stateOfService(s) {
+	if (s.passing > 0) {
+		return "passing";
+	}
+	return s.warning > 0 ? "warning" : partsOf(s)[0]?.[0];
 }
 
 /** @param {Summary} s */
@@ -81,6 +102,11 @@ function statusOf(i) {
 }
 
 /** @param {Instance} i */
+function reasonOf(i) {
+	return brief(i.lost ? withClocks(i.reason) : i.reason, 300); // the output of a check stays as it is
+}
+
+/** @param {Instance} i */
 function addressOf(i) {
 	return i.address.replace(/^\[?(.*?)\]?:0$/, "$1"); // it has no port
 }
@@ -101,7 +127,7 @@ function overview(found) {
  * @param {AbortSignal} signal
  * @returns {Promise<Instance[]>}
  */
-function instancesOf(service, signal) {
+export function instancesOf(service, signal) {
 	return get(`/v1/hearsay/services/${encodeURIComponent(service)}/instances`, signal);
 }
 
@@ -119,8 +145,8 @@ export async function servicePage({ root, cluster, name, signal }) {
 		rest.textContent = remainder(found.length, listMax, all.length > 0 ? "No matching instances." : "");
 		list(instances.body, found.slice(0, listMax), (i) => JSON.stringify([i.node, i.id]), (i) => [
 			h("td", {}, h("a", { href: instanceLink(name, i.node, i.id) }, i.id)),
-			h("td", {}, badge(statusOf(i)), i.reason && h("div", { class: "quiet" }, brief(i.reason, 300))),
-			h("td", {}, h("a", { href: `#/member/${encodeURIComponent(i.node)}` }, i.node)),
+			h("td", {}, badge(statusOf(i)), i.reason && h("div", { class: "quiet" }, reasonOf(i))),
+			h("td", {}, h("a", { href: nodeLink(i.node) }, i.node)),
 			h("td", { class: "code" }, addressOf(i)),
 			h("td", {}, ...tags(i.tags)),
 		], () => h("tr"));
@@ -143,13 +169,13 @@ export async function instancePage({ root, cluster, parts: [service = "", node =
 	const meta = h("dl");
 	const checks = checkTable("Checks of the instance and of its node", cluster);
 	const look = async () => {
-		const [all, ofNode] = await Promise.all([instancesOf(service, signal), get(`/v1/health/node/${encodeURIComponent(node)}`, signal)]);
+		const [all, ofNode] = await Promise.all([instancesOf(service, signal), checksOfNode(node, signal)]);
 		const i = all.find((i) => i.node === node && i.id === id);
-		const own = /** @type {Check[]} */ (ofNode).filter((c) => c.ServiceID === id || !c.ServiceID);
+		const own = ofNode.filter((c) => c.ServiceID === id || !c.ServiceID);
 		fill(status, [i ? badge(statusOf(i)) : cluster.none(["service", "node"], "This instance is not registered.")]);
 		fill(about, terms([
-			["ID", id], ["Service", h("a", { href: `#/service/${encodeURIComponent(service)}` }, service)], ["Node", h("a", { href: `#/member/${encodeURIComponent(node)}` }, node)],
-			["Address", i && addressOf(i)], ["Tags", i && i.tags.length > 0 && h("span", {}, ...tags(i.tags))], ["Reason", i && brief(i.reason, 300)],
+			["ID", id], ["Service", h("a", { href: `#/service/${encodeURIComponent(service)}` }, service)], ["Node", h("a", { href: nodeLink(node) }, node)],
+			["Address", i && addressOf(i)], ["Tags", i && i.tags.length > 0 && h("span", {}, ...tags(i.tags))], ["Reason", i && reasonOf(i)],
 		]));
 		const pairs = Object.entries(i?.meta ?? {});
 		fill(meta, pairs.length === 0 ? terms([["None", " "]]) : terms(pairs.map(([key, value]) => [key, h("code", {}, value)])));
@@ -173,10 +199,14 @@ export async function instancePage({ root, cluster, parts: [service = "", node =
  */
 export function checkTable(caption, cluster) {
 	const all = table(["Check", "Status", "Output"], caption);
+	const delay = h("small", { class: "quiet" }, "While a status stays the same, the output here can be minutes old, or hours if the check passes. The dashboard of the agent that runs a check shows its present output.");
+	const none = h("p", { class: "quiet", hidden: true }, "No check is listed.");
 	return {
-		table: all.table,
+		table: h("div", {}, all.table, delay, none),
 		show(checks) {
 			all.table.hidden = checks.length === 0;
+			none.hidden = checks.length > 0;
+			delay.hidden = !checks.some((c) => c.Output && c.CheckID !== "serfHealth" && isRemote(c, cluster));
 			list(all.body, [...checks].sort(worstFirst), (c) => c.CheckID, (c) => [
 				h("td", {}, c.CheckID === "serfHealth" ? "Gossip" : c.Name || c.CheckID, c.ServiceName && h("div", { class: "quiet" }, c.ServiceName)),
 				h("td", {}, badge(statusOfCheck(c))), h("td", {}, ...outputOf(c, cluster)),
@@ -191,12 +221,21 @@ const publishedMax = 512;
 /**
  * @param {Check} c
  * @param {import("../cluster.js").Cluster} cluster
+ * @returns {boolean} whether another member runs it
+ */
+function isRemote(c, cluster) {
+	return [...cluster.members.values()].some((m) => !m.self && m.name === c.Node) && c.Node !== cluster.pulse?.info.self.name;
+}
+
+/**
+ * @param {Check} c
+ * @param {import("../cluster.js").Cluster} cluster
  * @returns {import("../dom.js").Child[]} all that this agent has of its output
  */
 function outputOf(c, cluster) {
-	const isCut = c.Node !== cluster.pulse?.info.self.name && new Blob([c.Output]).size > publishedMax - 4;
+	const isCut = new Blob([c.Output]).size > publishedMax - 4 && isRemote(c, cluster);
 	return [
-		h("div", { class: "code output" }, c.Output || c.Notes, isCut && " …"),
-		isCut && h("small", { class: "quiet" }, `Only the first ${publishedMax} bytes are shared. The dashboard of the agent that runs the check shows all of the output.`),
+		h("div", { class: "code output" }, c.CheckID === "serfHealth" ? withClocks(c.Output) : c.Output || c.Notes, isCut && !c.Output.endsWith("…") && " …"), // 0.11 sets no mark
+		isCut && h("small", { class: "quiet" }, `Only the first ${publishedMax} bytes are shared. The dashboard of the agent that runs the check shows more.`),
 	];
 }
