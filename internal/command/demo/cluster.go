@@ -38,9 +38,11 @@ var ErrNodes = fmt.Errorf("number of nodes must be within %d and %d", NodesMin, 
 // Reasons why a node is not started or ended, since the terminal and the page may both have asked
 // for it.
 var (
-	errBusy = errors.New("it is being started or ended")
-	errRuns = errors.New("it runs already")
-	errDown = errors.New("it does not run")
+	errBusy      = errors.New("it is being started or ended")
+	errRuns      = errors.New("it runs already")
+	errDown      = errors.New("it does not run")
+	errPaused    = errors.New("it is paused already")
+	errNotPaused = errors.New("it is not paused")
 )
 
 // config returns [hearsay.Local] with half of its periods, since people are watching, and without a
@@ -290,8 +292,13 @@ func (c *cluster) freeze(i int, frozen bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.places[i]
-	if p.node == nil {
-		return fmt.Errorf("pause of %s: %w", p.name, errDown)
+	switch {
+	case p.node == nil:
+		return fmt.Errorf("%s: %w", p.name, errDown)
+	case p.frozen && frozen:
+		return fmt.Errorf("%s: %w", p.name, errPaused)
+	case !p.frozen && !frozen:
+		return fmt.Errorf("%s: %w", p.name, errNotPaused)
 	}
 	p.away.Store(frozen)
 	if p.frozen = frozen; frozen {

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"sync"
@@ -74,10 +75,18 @@ type journal struct {
 	notices []notice
 	count   int // notices ever, so len(notices) unless the oldest were dropped
 	goals   map[*goal]struct{}
+	alive   map[member.NodeID]claim // the latest claim with which any node has listed each member as alive
+}
+
+// claim orders the statements about one member.
+type claim struct{ epoch, incarnation uint64 }
+
+func (c claim) before(other claim) bool {
+	return cmp.Or(cmp.Compare(c.epoch, other.epoch), cmp.Compare(c.incarnation, other.incarnation)) < 0
 }
 
 func newJournal(nodes int) *journal {
-	j := &journal{views: make([]view, nodes), goals: make(map[*goal]struct{})}
+	j := &journal{views: make([]view, nodes), goals: make(map[*goal]struct{}), alive: make(map[member.NodeID]claim)}
 	for i := range j.views {
 		j.views[i] = view{make(map[member.NodeID]member.State), make(map[entry]string)}
 	}
@@ -101,6 +110,9 @@ func (j *journal) note(node int, from source, e hearsay.Event) {
 		j.views[node].read(from)
 	} else {
 		j.views[node].apply(&e)
+	}
+	if c := (claim{e.Member.Epoch, e.Member.Incarnation}); alive(e.Member.State) && j.alive[e.Member.ID].before(c) {
+		j.alive[e.Member.ID] = c
 	}
 	if len(j.notices) == noticesMax { // seldom: drop half at once
 		j.notices = append([]notice(nil), j.notices[noticesMax/2:]...)

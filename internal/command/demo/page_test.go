@@ -127,6 +127,7 @@ func TestAButtonThatCannotDoItsWorkSaysWhy(t *testing.T) {
 		{"heal", "{}", http.StatusConflict, errWhole.Error()},
 		{"restart", "{}", http.StatusConflict, errNone.Error()},
 		{"restart", idOf(c, 1), http.StatusConflict, errRuns.Error()},
+		{"resume", idOf(c, 1), http.StatusConflict, "bob: it is not paused"},
 		{"lose", `{"loss": 1}`, http.StatusBadRequest, errLoss.Error()},
 	} {
 		if status, _, text := send(t, c, bad.action, bad.body); status != bad.status || !strings.Contains(text, bad.says) {

@@ -74,9 +74,10 @@ func (t *trail) path(node int) []int {
 	return path
 }
 
-// describe says in sentences how the news spread. missing is how many running nodes lack it.
-func (t *trail) describe(name func(int) string, missing int) []string {
-	sentences := []string{t.shape(name, missing), t.repairs(), t.lastStep(name)}
+// describe says in sentences how the news spread, and what is still to come.
+func (t *trail) describe(name func(int) string, o outlook) []string {
+	missing := len(o.missing)
+	sentences := []string{t.shape(name, missing == 0 && o.ending == ""), t.repairs(), t.lastStep(name), o.ending}
 	switch {
 	case missing == 1:
 		sentences = append(sentences, "1 running node has not heard it.")
@@ -87,7 +88,7 @@ func (t *trail) describe(name func(int) string, missing int) []string {
 }
 
 // shape says whether the news went directly to all, or from peer to peer.
-func (t *trail) shape(name func(int) string, missing int) string {
+func (t *trail) shape(name func(int) string, hasReachedAll bool) string {
 	origins, direct, passed := 0, 0, 0
 	relays := make(map[int]bool)
 	for _, s := range t.steps {
@@ -116,7 +117,7 @@ func (t *trail) shape(name func(int) string, missing int) string {
 		return ""
 	case passed > 0:
 		return fmt.Sprintf("%s told %s. The other %d received it from peer to peer, passed on by %s.", origin, tabular.Plural(direct, "node"), passed, tabular.Plural(len(relays), "node"))
-	case missing == 0:
+	case hasReachedAll:
 		return fmt.Sprintf("%s told all %d other nodes directly, because a cluster this small needs no relays.", origin, direct)
 	}
 	return fmt.Sprintf("%s told %s directly.", origin, tabular.Plural(direct, "node"))

@@ -210,22 +210,15 @@ type account struct {
 
 // accounts returns the trails that a function chooses, in words.
 func (c *cluster) accounts(choose func(*trail) bool) (found []account) {
-	running := c.running()
+	now := c.circumstances()
 	c.trails.read(func(all []*trail) {
 		for _, t := range all {
 			if choose(t) {
-				found = append(found, account{t.title, t.began, t.describe(c.nameAt, len(c.missing(t, running))), t.tellers(c.nameAt)})
+				found = append(found, account{t.title, t.began, t.describe(c.nameAt, now.outlookOf(t, all)), t.tellers(c.nameAt)})
 			}
 		}
 	})
 	return found
-}
-
-// missing returns those of the running nodes that lack some news. A member does not report what is
-// said about itself.
-func (c *cluster) missing(t *trail, running []int) []int {
-	subject, ours := c.index[t.news.Subject]
-	return slices.DeleteFunc(slices.Clone(running), func(i int) bool { return t.has(i) || ours && i == subject })
 }
 
 func (c *cluster) nameAt(i int) string { return c.places[i].name }

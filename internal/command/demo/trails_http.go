@@ -18,15 +18,17 @@ type trailHead struct {
 	Time    time.Time  `json:"time"`
 	Reached int        `json:"reached"` // nodes that have the news
 	Lost    int        `json:"lost"`    // copies that did not arrive
+	Missing []string   `json:"missing"` // running nodes that lack the news, and can still get it
+	Ending  string     `json:"ending"`  // why the news no longer spreads; empty while it is current
+	Refuted bool       `json:"refuted"`
 }
 
 // trailBody is all that the page draws of a trail. It names nodes by their names.
 type trailBody struct {
 	trailHead
 	Summary string      `json:"summary"`
-	Steps   []trailStep `json:"steps"`   // in the order of time
-	Losses  []trailStep `json:"losses"`  // likewise
-	Missing []string    `json:"missing"` // running nodes that lack the news
+	Steps   []trailStep `json:"steps"`  // in the order of time
+	Losses  []trailStep `json:"losses"` // likewise
 }
 
 type trailStep struct {
@@ -36,16 +38,16 @@ type trailStep struct {
 	AfterMS float64   `json:"after_ms"`
 }
 
-func headOf(t *trail) trailHead {
-	return trailHead{t.id, t.news.Kind, t.title, t.began, len(t.steps), len(t.lost)}
+func (c *cluster) headOf(t *trail, o outlook) trailHead {
+	return trailHead{t.id, t.news.Kind, t.title, t.began, len(t.steps), len(t.lost), namesOf(o.missing, c.nameAt), o.ending, o.refuted}
 }
 
 // heads lists the trails, the oldest first.
 func (c *cluster) heads() []trailHead {
-	heads := []trailHead{}
+	heads, now := []trailHead{}, c.circumstances()
 	c.trails.read(func(all []*trail) {
 		for _, t := range all {
-			heads = append(heads, headOf(t))
+			heads = append(heads, c.headOf(t, now.outlookOf(t, all)))
 		}
 	})
 	return heads
@@ -53,7 +55,7 @@ func (c *cluster) heads() []trailHead {
 
 // body returns a trail; nil if it is not kept.
 func (c *cluster) body(id int) (body *trailBody) {
-	running := c.running()
+	now := c.circumstances()
 	stepOf := func(from, to int, way trace.Way, after time.Duration) trailStep {
 		s := trailStep{To: c.nameAt(to), Way: way, AfterMS: float64(after.Microseconds()) / 1000}
 		if from != nobody {
@@ -66,11 +68,8 @@ func (c *cluster) body(id int) (body *trailBody) {
 			if t.id != id {
 				continue
 			}
-			missing := c.missing(t, running)
-			body = &trailBody{
-				trailHead: headOf(t), Summary: strings.Join(t.describe(c.nameAt, len(missing)), " "),
-				Losses: []trailStep{}, Missing: namesOf(missing, c.nameAt),
-			}
+			o := now.outlookOf(t, all)
+			body = &trailBody{trailHead: c.headOf(t, o), Summary: strings.Join(t.describe(c.nameAt, o), " "), Losses: []trailStep{}}
 			for _, s := range t.steps {
 				body.Steps = append(body.Steps, stepOf(s.from, s.node, s.way, s.after))
 			}

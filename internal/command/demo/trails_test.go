@@ -45,7 +45,7 @@ func TestATrailSaysHowNewsSpread(t *testing.T) {
 		for i, s := range c.steps {
 			news.add(s.node, s.from, s.way, t0.Add(time.Duration(i)*time.Millisecond))
 		}
-		if got := strings.Join(news.describe(nameOf, c.missing), " "); got != c.want {
+		if got := strings.Join(news.describe(nameOf, outlook{missing: make([]int, c.missing)}), " "); got != c.want {
 			t.Errorf("%s:\n got %s\nwant %s", name, got, c.want)
 		}
 	}

@@ -55,8 +55,13 @@ func TestDemo(t *testing.T) {
 	p.choose("bob")
 	p.press("service", "bob offers the service web")
 	p.visit("services", "web", "1 passing")
+	p.enabled("kill pause")
+	p.visit("member/bob", "Identity")
+	p.reload()
+	p.wait("the buttons act on the member of the page", `document.getElementById("demo-node")?.selectedOptions[0]?.text === "bob"`)
 	p.press("kill", "bob has crashed")
-	p.shows("1 lost")
+	p.enabled("restart")
+	p.visit("services", "1 lost")
 	p.visit("", "ada sees 29 live members")
 	p.shows("It is not responding to any member.")
 	p.drawn("bob is declared dead", 29)
@@ -67,15 +72,33 @@ func TestDemo(t *testing.T) {
 	p.press("pause", "cleo is paused")
 	p.wait("cleo needs attention", `document.querySelector(".troubles").innerText.includes("cleo")`)
 	p.shows("ada sees 29 live members")
+	p.enabled("kill resume")
 	p.press("resume", "cleo has resumed")
 	p.shows("ada sees 30 live members")
+	p.pathSays("cleo is ", "This was refuted")
+	p.choose("dan")
+	p.press("kill", "dan has crashed")
+	p.shows("ada sees 29 live members")
+	const crash = `[...document.querySelectorAll(".troubles b")].some((b) => b.textContent === "dan")`
+	p.wait("dan is dead", crash+` && document.querySelector(".troubles").innerText.includes("It is not responding to any member.")`)
 	const place = `JSON.stringify(document.querySelector("#demo [name=heal]").getBoundingClientRect())`
 	before := do(p, "find a button", chromedp.Evaluate[string](place))
 	p.press("cut", "The network is partitioned")
 	p.shows("The network may be partitioned")
 	p.choose("ada")
-	p.press("fact", "of 30 nodes have it so far")
-	p.shows("Not reached yet: ")
+	p.enabled("")
+	p.wait("the crash is no part of the partition", crash+` && /^\d+ members[^]*at the same time/m.test(document.querySelector(".troubles").innerText)`)
+	p.press("fact", "of 29 nodes have it so far")
+	p.press("fact", `"hello 6"`)
+	p.pathSays(`"hello 5"`, `Replaced by a later update: ada sets the key "demo/greeting" to "hello 6".`)
+	const lacking = `(document.querySelector("#trail > .quiet").textContent.match(/\w+[,.]/g) ?? [])`
+	p.awaitPath(`"hello 5"`, lacking+".length === 0")
+	p.awaitPath(`"hello 6"`, lacking+".length === 15")
+	victim := do(p, "find a node of the other side", chromedp.Evaluate[string](`[...document.getElementById("demo-node").options].at(-1).text`))
+	p.choose(victim)
+	p.press("pause", victim+" is paused")
+	p.awaitPath(`"hello 6"`, lacking+".length === 14") // a node that does not run is not awaited
+	p.press("resume", victim+" has resumed")
 	p.shows("partition, critical, since ")
 	p.lacks("force-leave")
 	p.wait("the buttons have not moved", place+" === "+quote(before))
@@ -83,26 +106,40 @@ func TestDemo(t *testing.T) {
 	p.visit("facts/demo/greeting", "Members that may not have this value: ")
 	p.visit("")
 	p.press("heal", "The partition has healed")
-	p.drawn(`ada sets the key`, 30)
+	p.wait("the page ends on the healed write",
+		`document.querySelector("#trail h2").textContent.includes("hello 6") && document.querySelectorAll(".tree .played .knows").length === 29`)
 	p.wait("the repair is drawn", `document.querySelector(".tree .edge.repair") !== null`)
+	p.photograph("healed.png")
+	p.choose("dan")
+	p.press("restart", "dan is back")
+	p.choose("ada")
 	p.shows("ada sees 30 live members")
 	p.press("overload", "Another program saturates the link")
 	p.shows("30 of 30 nodes are overloaded")
 	p.shows("All nodes have recovered")
 	p.shows("ada sees 30 live members")
 	p.press("lose", "30 % of all packets are lost")
-	p.press("fact", `"hello 6"`)
-	p.drawn(`"hello 6"`, 30)
+	p.press("fact", `"hello 7"`)
+	p.drawn(`"hello 7"`, 30)
 	p.photograph("demo.png")
-	p.setAway(true) // a refusal is an error on the console
-	p.press("kill", "it serves this page")
-	p.setAway(false)
-	p.visit("events", `"demo": hello`, "ada set the key demo/greeting = hello 6", "bob offers the service web")
+	p.visit("events", `"demo": hello`, "ada set the key demo/greeting = hello 7", "bob offers the service web")
 	p.blameless()
 }
 
 // drawn chooses the news whose title has a text, and waits until its path to some nodes has been played.
 func (p *page) drawn(title string, nodes int) {
+	p.t.Helper()
+	p.awaitPath(title, fmt.Sprintf(`document.querySelectorAll(".tree .played .knows").length === %d`, nodes))
+}
+
+// pathSays chooses the news whose title has a text, and waits until its summary has another.
+func (p *page) pathSays(title, text string) {
+	p.t.Helper()
+	p.awaitPath(title, `document.querySelector("#trail .summary").textContent.includes(`+quote(text)+`)`)
+}
+
+// awaitPath keeps the news whose title has a text on the page until a condition holds.
+func (p *page) awaitPath(title, condition string) {
 	p.t.Helper()
 	p.wait("the path of "+title, fmt.Sprintf(`((title) => {
 		const choice = document.querySelector("#trail select");
@@ -115,18 +152,26 @@ func (p *page) drawn(title string, nodes int) {
 			return false;
 		}
 		globalThis.chosenPath = "";
-		return Boolean(option) && document.querySelectorAll(".tree .played .knows").length === %d;
-	})(%s)`, nodes, quote(title)))
+		return Boolean(option) && %s;
+	})(%s)`, condition, quote(title)))
+}
+
+// enabled waits until some of the buttons that act on one node are the only ones that can be pressed.
+func (p *page) enabled(buttons string) {
+	p.t.Helper()
+	p.wait("the enabled buttons are: "+buttons,
+		`["kill", "restart", "pause", "resume"].filter((name) => !document.querySelector("#demo [name=" + name + "]").disabled).join(" ") === `+quote(buttons))
 }
 
 // press presses a button of the demonstration, or chooses what share of packets is lost.
 func (p *page) press(button, said string) {
 	p.t.Helper()
-	script := `document.querySelector("#demo button[name=` + button + `]").click()`
 	if button == "lose" {
-		script = `{ const loss = document.getElementById("demo-loss"); loss.value = "0.3"; loss.dispatchEvent(new Event("change")); }`
+		const script = `{ const loss = document.getElementById("demo-loss"); loss.value = "0.3"; loss.dispatchEvent(new Event("change")); }`
+		do(p, "press "+button, chromedp.Evaluate[chromedp.Void](script))
+	} else {
+		p.click("#demo button[name=" + button + "]")
 	}
-	do(p, "press "+button, chromedp.Evaluate[chromedp.Void](script))
 	p.wait(button+" says "+said, `document.getElementById("said").textContent.includes(`+quote(said)+`)`)
 }
 
@@ -137,6 +182,7 @@ func (p *page) choose(name string) {
 		const node = document.getElementById("demo-node");
 		const option = [...node.options].find((o) => o.text.split(" ")[0] === `+quote(name)+`);
 		node.value = option?.value ?? "";
+		node.dispatchEvent(new Event("change"));
 		return option !== undefined;
 	})()`)
 }

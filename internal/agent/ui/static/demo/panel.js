@@ -2,7 +2,6 @@
 
 import { Refused, get, repeat, send } from "../agent.js";
 import { fill, h } from "../dom.js";
-import { pathParts } from "../view.js";
 import { LoadChart } from "./load.js";
 import { Trails } from "./trails.js";
 
@@ -17,17 +16,17 @@ const welcome = "These are real nodes on this computer, with no leader. Use the 
 	"A write travels down a tree, so each node receives one copy. Suspicions and repairs go to random peers, so they spread even if the tree is broken.";
 const losses = [0, 0.1, 0.3, 0.5];
 
-/** Each button: what it asks for, its text, and whether it can do anything.
- * @type {[string, string, (s: State) => boolean][][]} */
-const groups = [
-	[["fact", "Set a key", () => true], ["event", "Send a message", () => true], ["service", "Register a service", () => true]],
-	[["kill", "Kill", (s) => s.nodes.some((n) => works(n) && !n.serves)], ["restart", "Restart", (s) => s.nodes.some((n) => !n.running)],
-		["pause", "Pause", (s) => s.nodes.some((n) => works(n) && !n.serves)], ["resume", "Resume", (s) => s.nodes.some((n) => n.paused)]],
-	[["cut", "Partition", (s) => !s.cut], ["heal", "Heal", (s) => s.cut], ["overload", "Overload", (s) => !s.load.filled]],
-];
-
 /** @param {DemoNode} n */
 const works = (n) => n.running && !n.paused;
+
+/** Each button: what it asks for, its text, and whether it can do anything with the chosen node, or with one of all if none is chosen.
+ * @type {[string, string, (s: State, nodes: DemoNode[]) => boolean][][]} */
+const groups = [
+	[["fact", "Set a key", () => true], ["event", "Send a message", () => true], ["service", "Register a service", () => true]],
+	[["kill", "Kill", (_, nodes) => nodes.some((n) => n.running && !n.serves)], ["restart", "Restart", (_, nodes) => nodes.some((n) => !n.running)],
+		["pause", "Pause", (_, nodes) => nodes.some((n) => works(n) && !n.serves)], ["resume", "Resume", (_, nodes) => nodes.some((n) => n.paused)]],
+	[["cut", "Partition", (s) => !s.cut], ["heal", "Heal", (s) => s.cut], ["overload", "Overload", (s) => !s.load.filled]],
+];
 
 /**
  * Shows the buttons.
@@ -39,9 +38,9 @@ export function panel(cluster) {
 	/** @type {State | undefined} */
 	let state;
 	const said = h("p", { id: "said", role: "status" }, welcome);
-	const node = h("select", { id: "demo-node" });
+	const node = h("select", { id: "demo-node", onchange: () => enable() });
 	const loss = h("select", { id: "demo-loss", onchange: () => press("lose") }, ...losses.map((l) => h("option", { value: l }, `${100 * l} %`)));
-	const buttons = groups.flat().map(([action, text]) => h("button", { type: "button", class: "plain", name: action, onclick: () => press(action) }, text));
+	const buttons = groups.flat().map(([action, text]) => h("button", { type: "button", class: "plain", name: action, disabled: true, onclick: () => press(action) }, text));
 
 	const chart = new LoadChart();
 	const trails = new Trails(path);
@@ -49,14 +48,29 @@ export function panel(cluster) {
 	/** Whether the page has had something to show. If not, it sets a fact itself. */
 	let opened = false;
 
+	const enable = () => {
+		const nodes = state?.nodes.filter((n) => !node.value || n.id === node.value) ?? [];
+		groups.flat().forEach(([, , can], i) => buttons[i].toggleAttribute("disabled", !state || !can(state, nodes)));
+	};
+	const follow = () => { // the node that the reader looks at is the one to do something to
+		if (state?.nodes.some((n) => n.id === cluster.focused)) {
+			node.value = cluster.focused;
+		}
+		enable();
+	};
 	/** @param {State} next */
 	const show = (next) => {
+		const isFirst = !state;
 		state = next;
 		const chosen = node.value;
 		fill(node, [h("option", { value: "" }, "any node"), ...next.nodes.map((n) => h("option", { value: n.id }, n.name + condition(n)))]);
 		node.value = chosen;
 		loss.value = String(next.loss);
-		groups.flat().forEach(([, , can], i) => buttons[i].toggleAttribute("disabled", !can(next)));
+		if (isFirst) {
+			follow();
+		} else {
+			enable();
+		}
 		chart.take(next.load, next.nodes.length);
 		trails.take(next.trails);
 		opened ||= next.trails.some((t) => t.kind === "fact");
@@ -77,21 +91,15 @@ export function panel(cluster) {
 			said.textContent = quietly ? said.textContent : outcome.said;
 			if (outcome.trail) {
 				trails.play(outcome.trail, true);
-			} else if (["kill", "pause", "cut"].includes(action)) {
-				trails.release();
+			} else if (["kill", "pause", "cut", "heal"].includes(action)) {
+				trails.release(action === "heal");
 			}
 			show(outcome.state);
 		} catch (error) {
 			said.textContent = error instanceof Refused ? `That cannot be done: ${error.message}.` : "The demo is not responding.";
 		}
 	};
-	const follow = () => { // the node that the reader looks at is the one to do something to
-		const [page, id] = pathParts();
-		if (page === "member" && state?.nodes.some((n) => n.id === id)) {
-			node.value = id;
-		}
-	};
-	addEventListener("hashchange", follow);
+	cluster.addEventListener("focus", follow);
 	const never = new AbortController().signal;
 	repeat(1000, never, async () => show(await get(path, never)));
 

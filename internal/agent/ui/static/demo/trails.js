@@ -15,6 +15,9 @@ const legend = [["broadcast", "broadcast"], ["rumor", "rumor"], ["repair", "repa
 /** @param {Head} t */
 const isUpdate = (t) => t.kind !== "suspicion" && t.kind !== "death";
 
+/** @param {Head} t @returns {string} everything that can change while it is shown */
+const progressOf = (t) => JSON.stringify([t.reached, t.lost, t.missing, t.ending]);
+
 export class Trails {
 	#path;
 	#tree = new Tree();
@@ -38,6 +41,10 @@ export class Trails {
 	#played = new Map();
 	/** Until when the reader's own choice stays. */
 	#held = 0;
+	/** Whether the reader has asked for the trail that is shown. */
+	#chosen = false;
+	/** After a partition has healed, the page comes back to the latest update, whose repair is what there is to see. */
+	#healed = false;
 	/** Numbers the requests, so that only the last one is shown. */
 	#asked = 0;
 	#waiting = false;
@@ -64,22 +71,36 @@ export class Trails {
 		if (this.#waiting) {
 			return;
 		}
-		const fresh = heads.filter((t) => this.#played.get(t.id) !== t.reached);
+		// A partition leaves dozens of suspicions behind, which are no news once they are refuted.
+		const fresh = heads.filter((t) => !t.refuted && this.#played.get(t.id) !== t.reached);
 		const same = heads.find((t) => t.id === this.#shown?.id);
-		if (same && (same.reached !== this.#shown?.reached || same.lost !== this.#shown.lost)) {
+		const isDue = performance.now() > Math.max(this.#held, this.#tree.end + stay);
+		const latest = heads.findLast((t) => isUpdate(t) && !t.ending);
+		if (same && this.#shown && progressOf(same) !== progressOf(this.#shown)) {
 			await this.play(same.id);
-		} else if (fresh.length > 0 && performance.now() > Math.max(this.#held, this.#tree.end + stay)) {
+		} else if (fresh.length > 0 && isDue) {
 			const next = fresh.findLast(isUpdate) ?? fresh.slice(-2)[0]; // a crash is a suspicion and then a death; of a flood, only the last are shown
 			for (const t of fresh.filter((t) => t.id < next.id || isUpdate(next) && !isUpdate(t))) {
 				this.#played.set(t.id, t.reached);
 			}
 			await this.play(next.id);
+		} else if (this.#shown && !same) { // it is no longer kept, so it could not be brought up to date
+			const next = latest ?? heads.at(-1);
+			await (next && this.play(next.id));
+		} else if (isDue && latest && latest !== same && (same?.ending || this.#healed) && !this.#chosen) {
+			await this.play(latest.id);
 		}
 	}
 
-	/** Lets the next news take the place of the reader's choice. */
-	release() {
+	/**
+	 * Lets the next news take the place of the reader's choice.
+	 *
+	 * @param {boolean} healed whether the reader has healed a partition
+	 */
+	release(healed) {
+		this.#healed = healed;
 		this.#held = 0;
+		this.#chosen = false;
 	}
 
 	/**
@@ -100,6 +121,9 @@ export class Trails {
 		}
 		if (chosen || id !== this.#shown?.id) {
 			this.#tree.rewind();
+			this.#chosen = Boolean(chosen);
+		} else if (trail.ending !== this.#shown.ending) {
+			this.#held = Math.max(this.#held, performance.now() + stay); // time to read why it has ended
 		}
 		this.#shown = trail;
 		this.#played.set(id, trail.reached);

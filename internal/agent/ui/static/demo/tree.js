@@ -1,8 +1,8 @@
 // Draws who told whom as a tree, from left to right, and plays it in slow motion.
 
 /** @typedef {{ from?: string, to: string, way?: string, after_ms: number }} Step */
-/** @typedef {{ id: number, kind: string, title: string, time: string, reached: number, lost: number }} Head */
-/** @typedef {Head & { summary: string, steps: Step[], losses: Step[], missing: string[] }} Trail */
+/** @typedef {{ id: number, kind: string, title: string, time: string, reached: number, lost: number, missing: string[], ending: string, refuted: boolean }} Head */
+/** @typedef {Head & { summary: string, steps: Step[], losses: Step[] }} Trail */
 /**
  * @typedef {object} Spot a node in the tree
  * @property {string} name
@@ -134,7 +134,7 @@ export class Tree {
 			...Array.from({ length: depth + 1 }, (_, d) => svg("text", { class: "hop", x: 2 + d * column + pill / 2, y: 14 }, d === 0 ? "knew first" : `hop ${d}`)),
 			...all.flatMap((s) => [...new Set(s.losses.map((l) => l.from ?? ""))].map((from) => this.#loss(/** @type {Spot} */ (spots.get(from)), s, pill))),
 			...all.filter((s) => s.step && s.parent).map((s) => this.#edge(s, pill, route.has(s))),
-			...all.map((s) => this.#node(s, pill, route.has(s))));
+			...all.map((s) => this.#node(s, pill, route.has(s), trail.missing.includes(s.name))));
 		cancelAnimationFrame(this.#frame);
 		const play = (/** @type {number} */ now) => {
 			this.#parts.forEach((draw) => draw(now));
@@ -206,13 +206,14 @@ export class Tree {
 	 * @param {Spot} s
 	 * @param {number} pill
 	 * @param {boolean} onRoute
+	 * @param {boolean} isAwaited whether it can still get the news
 	 */
-	#node(s, pill, onRoute) {
+	#node(s, pill, onRoute, isAwaited) {
 		const group = svg("g", { class: `spot ${wayOf(s)} ${onRoute ? "route" : ""}`, transform: `translate(${s.x},${s.y})` },
 			svg("title", {}, !s.step ? `${s.name} has not received the update` : s.parent ? `${s.parent.name} told ${s.name} (${s.step.way})` : s.name),
 			svg("rect", { y: -8.5, width: pill, height: 17, rx: 8.5 }),
 			svg("text", { x: 8, y: 4, class: "name" }, s.name),
-			svg("text", { x: pill - 7, y: 4, class: "time" }, s.step ? time(s.step.after_ms) : "not yet"));
+			svg("text", { x: pill - 7, y: 4, class: "time" }, s.step ? time(s.step.after_ms) : isAwaited ? "not yet" : "missed"));
 		if (s.step) {
 			this.#parts.push((now) => group.classList.toggle("knows", now >= (this.#at.get(s.name) ?? 0)));
 		}
