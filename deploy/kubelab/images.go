@@ -105,6 +105,7 @@ const toolFiles = `cd "$0"; mkdir -p tools/bin tools/usr/bin tools/www; mkdir -m
 	for applet in $(tools/bin/busybox --list | grep -vx busybox); do ln -s busybox "tools/bin/$applet"; done
 	cp --dereference --parents /usr/bin/curl $(ldd /usr/bin/curl | grep -o '/[^ ]*') tools/
 	CGO_ENABLED=0 go -C "$1/deploy" build -o "$0/tools/usr/bin/" ./kubelab/testdata/discover
+	CGO_ENABLED=0 go -C "$1" build -o "$0/tools/usr/bin/" ./examples/carts
 	echo hello > tools/www/web-health
 	tar -cf tools.tar -C tools .`
 
@@ -119,14 +120,19 @@ func (l lab) makeToolImages(ctx context.Context, checkout string) error {
 	}
 	const serve = "trap exit TERM; httpd -f -p 8080 -h /www & wait"
 	images := make(map[name.Tag]v1.Image)
-	for repository, script := range map[string]string{"web": serve, "tools": serve, "pause": "exec sleep 365d"} {
-		tag, err := name.NewTag(registry + repository + ":1")
+	shell := func(script string) v1.Config { return v1.Config{Cmd: []string{"sh", "-c", script}} }
+	carts := v1.Config{Entrypoint: []string{"carts"}}
+	for image, config := range map[string]v1.Config{
+		"web:1": shell(serve), "tools:1": shell(serve), "pause:1": shell("exec sleep 365d"), "carts:1": carts, "carts:2": carts,
+	} {
+		config.Env = []string{"PATH=/usr/bin:/bin"}
+		tag, err := name.NewTag(registry + image)
 		if err != nil {
 			return err
 		}
 		base, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{
 			OS: "linux", Architecture: runtime.GOARCH, RootFS: v1.RootFS{Type: "layers"},
-			Config: v1.Config{Cmd: []string{"sh", "-c", script}, Env: []string{"PATH=/usr/bin:/bin"}},
+			Config: config,
 		})
 		if err != nil {
 			return err

@@ -10,6 +10,7 @@
 //	hearsay:1, hearsay:2   that of make packages
 //	hearsay:COMMIT         that of the last release
 //	web:1, tools:1         BusyBox, curl, and a stand-in for discover; it serves HTTP at port 8080
+//	carts:1, carts:2       examples/carts
 //
 // The cluster lives in namespaces of its own. It has no route out, and cannot change the settings of the host's kernel.
 // Limits of CPU and memory are not enforced.

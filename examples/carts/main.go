@@ -1,9 +1,10 @@
 // Command carts keeps shopping carts in a sharded map. Any instance serves any cart, and the carts survive crashes,
 // rolling restarts and a stop of all instances. Its HTTP interface has no authentication. The README of the examples shows
-// how to run it.
+// how to run it, and kubernetes.yaml runs it in Kubernetes.
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,14 +28,17 @@ func main() {
 	cfg := hearsay.LAN()
 	flag.StringVar(&cfg.Name, "name", "a", "unique name of this instance")
 	flag.StringVar(&cfg.Bind, "bind", "127.0.0.1:7001", "address for other instances")
+	flag.StringVar(&cfg.Advertise, "advertise", "", "address at which they reach it, if that differs")
 	flag.StringVar(&cfg.Zone, "zone", "", "rack or availability zone")
 	join := flag.String("join", "", "addresses of other instances, separated by spaces")
 	addr := flag.String("http", "127.0.0.1:8001", "address for clients")
+	secret := flag.String("secret", "secret", "directory with ring.key")
+	data := flag.String("data", "", "directory for the carts (default data-NAME)")
 	flag.Parse()
-	cfg.Seeds, cfg.DataDir = strings.Fields(*join), "data-"+cfg.Name
+	cfg.Seeds, cfg.DataDir = strings.Fields(*join), cmp.Or(*data, "data-"+cfg.Name)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	node, _, err := rotation.StartNode(ctx, cfg, "secret")
+	node, _, err := rotation.StartNode(ctx, cfg, *secret)
 	if err == nil {
 		server := &http.Server{Addr: *addr, ReadHeaderTimeout: 10 * time.Second}
 		err = errors.Join(serve(ctx, node, server, server.ListenAndServe), node.Shutdown(ctx), node.Err())
@@ -71,7 +75,13 @@ func serve(ctx context.Context, node *hearsay.Node, server *http.Server, listen 
 		})
 		reply(w, cart, err)
 	})
-	server.Handler = http.TimeoutHandler(mux, 10*time.Second, "timeout")
+	handler := http.TimeoutHandler(mux, 10*time.Second, "timeout")
+	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if ctx.Err() != nil {
+			w.Header().Set("Connection", "close")
+		}
+		handler.ServeHTTP(w, r)
+	})
 
 	failed := make(chan error, 1)
 	go func() { failed <- listen() }()
@@ -79,6 +89,8 @@ func serve(ctx context.Context, node *hearsay.Node, server *http.Server, listen 
 	select {
 	case err = <-failed:
 	case <-ctx.Done():
+		// Shutdown closes idle connections, which fails a request that is just being sent. Busy clients first hear that they must reconnect.
+		time.Sleep(time.Second)
 	case <-node.Done():
 	}
 	stopping, cancel := context.WithTimeout(context.Background(), 25*time.Second)
