@@ -1,0 +1,12 @@
+//go:build linux || darwin || freebsd
+
+package diskspace
+
+import "syscall"
+
+func of(dir string) (Space, error) {
+	var s syscall.Statfs_t
+	err := syscall.Statfs(dir, &s)
+	block := int64(s.Bsize) //nolint:unconvert // the types differ between systems
+	return Space{Free: max(0, int64(s.Bavail)) * block, Total: int64(s.Blocks) * block}, err
+}
