@@ -3,6 +3,7 @@ package shard
 import (
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/diskspace"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/shard/internal/host"
 )
@@ -16,6 +17,12 @@ func WithShards[V any](opts Options[V], shards int) Options[V] {
 // WithDisk returns options for a map whose files are on another file system.
 func WithDisk[V any](opts Options[V], fs snapshot.AppendFS) Options[V] {
 	opts.fs = fs
+	return opts
+}
+
+// WithSpace returns options for a map whose disk has another size.
+func WithSpace[V any](opts Options[V], space func(dir string) diskspace.Space) Options[V] {
+	opts.space = space
 	return opts
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/diskspace"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/shard/internal/call"
 	"github.com/hearsay-gossip/hearsay/shard/internal/host"
@@ -44,7 +45,7 @@ var (
 	// ErrUnavailable means that no reachable member has a complete copy of the key, or that no owner has answered for a minute.
 	// Other keys may work, so a program should fail only the request that needs this one.
 	ErrUnavailable = call.ErrUnavailable
-	// ErrFull means that a member that would store the value has reached its [Options.MaxBytes]. The error names that member.
+	// ErrFull means that a member that would store the value has reached its [Options.MaxBytes], or is short of disk space. The error names that member.
 	ErrFull = call.ErrFull
 	// ErrTooLarge means that a key exceeds [KeyMax], a value exceeds [ValueMax], or a result exceeds [ResultMax].
 	ErrTooLarge = call.ErrTooLarge
@@ -80,7 +81,8 @@ type Options[V any] struct {
 	Codec typed.Codec[V]
 	// MaxBytes limits the memory for this member's copies; the default is 1 GiB. At the limit, writes that would add to them
 	// fail with [ErrFull]. A member exceeds its limit rather than refuse the keys of one that has failed or leaves for good,
-	// so leave room for that share. Its files take up to three times the memory that is in use.
+	// so leave room for that share. Its files take up to three times the memory that is in use. Writes also fail with ErrFull if that would leave
+	// the node less than 1 GiB, or a quarter of a smaller disk.
 	MaxBytes int64
 	// InMemory keeps the map off the disk, even if the node has a data directory. The map is then lost when all members stop. Set it if
 	// the directory does not outlive its process, since the others would wait for it. Files from earlier runs are set aside.
@@ -101,6 +103,7 @@ type Options[V any] struct {
 	// Tests use few shards, and disks that fail.
 	shards int
 	fs     snapshot.AppendFS
+	space  func(dir string) diskspace.Space
 }
 
 // Later is an [Options.Merge] that keeps the later value, and so drops an acknowledged write.
@@ -144,6 +147,10 @@ func (o Options[V]) config(name string, values coder[V]) host.Config {
 	}
 	if cfg.FS == nil {
 		cfg.FS, _ = snapshot.OS().(snapshot.AppendFS) // it is one
+		cfg.Space = diskspace.Of
+	}
+	if o.space != nil {
+		cfg.Space = o.space
 	}
 	if o.Merge != nil {
 		cfg.Merge = values.merging(o.Merge)

@@ -34,7 +34,7 @@ func openDisk(ctx context.Context, h *Host) error {
 		reportAside(h, aside, "the map is now kept in memory")
 		return err
 	}
-	files, loaded, err := openStore(ctx, store.Config{FS: h.cfg.FS, Dir: dir, Owner: h.site.Owner, Lineage: h.site.Lineage, Shards: h.cfg.Shards})
+	files, loaded, err := openStore(ctx, store.Config{FS: h.cfg.FS, Dir: dir, Owner: h.site.Owner, Lineage: h.site.Lineage, Shards: h.cfg.Shards, Space: h.cfg.Space})
 	if err != nil {
 		return err
 	}
@@ -135,13 +135,31 @@ func (d *disk) health() (place.Health, error) {
 	if d == nil {
 		return place.Working, nil
 	}
-	return d.Health()
+	return d.Store.Health()
+}
+
+// Health returns the state of the disk, and what an operator must mend. That includes a lack of room on a disk that still works.
+func (d *disk) Health() (place.Health, error) {
+	health, err := d.Store.Health()
+	if err == nil {
+		err = d.Shortage()
+	}
+	return health, err
 }
 
 // isUnaware reports whether the files have copies, and name no other holder.
 func (d *disk) isUnaware() bool {
 	saved := d.SavedHeader()
 	return saved.Format != 0 && d.hasCopy.Load() && !slices.ContainsFunc(saved.Holders, func(h holders.Holder) bool { return !h.Behind })
+}
+
+func (d *disk) isShort() bool { return d != nil && d.IsShort() }
+
+func (d *disk) shortage() error {
+	if d == nil {
+		return nil
+	}
+	return d.Shortage()
 }
 
 func (d *disk) logHealth(before, now place.Health, err error) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/base/diskspace"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
@@ -33,6 +34,7 @@ type Config struct {
 	Merge           message.Merge // may be nil
 	Load            call.Load     // likewise
 	FS              snapshot.AppendFS
+	Space           func(dir string) diskspace.Space // of FS; may be nil
 }
 
 // Host is one run of a member of a map, from Open to Close. It deals in encoded values, and is safe for concurrent use.

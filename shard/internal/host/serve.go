@@ -228,7 +228,7 @@ func (l *lead) whoIsFull() string {
 	switch {
 	case l.view.isCache:
 		return ""
-	case h.bytes.Load() >= h.cfg.MaxBytes:
+	case h.bytes.Load() >= h.cfg.MaxBytes, h.disk.isShort():
 		return h.nameOf(l.view.Self.ID)
 	}
 	for _, f := range l.followers {

@@ -142,6 +142,7 @@ func (h *Host) keepCard() {
 			fullAt = time.Now()
 		}
 		isFull := !v.isCache && bytes >= h.cfg.MaxBytes-h.cfg.MaxBytes/64 && time.Since(fullAt) < calmAfter
+		isFull = isFull || h.disk.shortage() != nil
 		health, err := h.disk.health()
 		if health != place.Working {
 			illAt = time.Now()

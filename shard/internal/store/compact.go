@@ -14,6 +14,8 @@ import (
 const (
 	// compactSlack is by how much the files may exceed twice the data. Reading that much adds little to a start.
 	compactSlack = 16 << 20
+	// pressingSlack is the least that a compaction must free if the disk is nearly full. Otherwise one would follow the other.
+	pressingSlack = 256 << 10
 	// filesMax bounds the small files that restarts and failed writes leave.
 	filesMax = 256
 	// compactBytes is how much a compaction writes with one batch.
@@ -33,19 +35,23 @@ type compaction struct {
 
 // compactIfDue starts a compaction if the files have grown too large. Only the writer calls it.
 func (s *Store) compactIfDue() {
+	o := s.look()
 	if s.isRunning.Load() || s.isClosing() || s.Saved() == 0 {
 		return
 	}
 	bytes, files := s.journal.Size()
 	data := s.member.Bytes()
 	isLarge := bytes > 2*data+compactSlack || files > filesMax+int(data>>20)
-	if !(isLarge || s.isDue) || time.Since(s.failed) < compactPause {
+	isPressing := !o.leaves(o.reserve()) && bytes > data+data/4+pressingSlack
+	fits := o.total == 0 || o.free-data >= o.reserve()/4
+	if !(isLarge || isPressing || s.isDue) || !fits || time.Since(s.failed) < compactPause {
 		return
 	}
 	s.isRunning.Store(true)
 	rewrite := s.journal.Rewrite()
 	s.compacting.Go(func() {
 		defer s.isRunning.Store(false)
+		defer s.rewritten.Store(0)
 		err := s.rewrite(rewrite)
 		if err != nil {
 			err = errors.Join(err, rewrite.Abort())
@@ -82,6 +88,7 @@ func (s *Store) rewrite(to *snapshot.Rewrite) error {
 		if err := to.Append(records(batch)); err != nil {
 			return err
 		}
+		s.rewritten.Add(bytes)
 		batch, bytes = nil, 0
 	}
 	return nil

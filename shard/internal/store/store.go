@@ -31,6 +31,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/diskspace"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
 	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
@@ -55,6 +56,8 @@ type Config struct {
 	Owner   snapshot.Identity
 	Lineage uint64 // see [Header]
 	Shards  int
+	// Space returns the room in a directory. If it is nil, the store takes what it gets.
+	Space func(dir string) diskspace.Space
 }
 
 // Member is what a running store needs of the member whose copies it saves.
@@ -94,6 +97,7 @@ type Store struct {
 	err         error     // likewise
 
 	compaction
+	room
 }
 
 // Open reads the files of a map. It fails if they cannot be opened or are of a later release, but not for damage, or for a
@@ -316,6 +320,7 @@ func (s *Store) isClosing() bool {
 // run writes the queue until the store is closed.
 func (s *Store) run() {
 	defer close(s.closed)
+	defer s.shareDisk()()
 	defer s.journal.Close()
 	defer s.compacting.Wait()
 	var spare []entry
@@ -324,7 +329,7 @@ func (s *Store) run() {
 		s.renewOutdated()
 		var err error
 		spare, err = s.writeQueue(spare)
-		if err == nil {
+		if err == nil || errors.Is(err, errNoRoom) {
 			s.compactIfDue()
 		}
 		s.mu.Lock()
@@ -398,7 +403,7 @@ func (s *Store) writeQueue(spare []entry) ([]entry, error) {
 	s.queue, s.queueBytes, s.writing = spare, 0, time.Now()
 	s.mu.Unlock()
 
-	err := s.journal.Append(records(batch))
+	err := s.append(batch)
 
 	s.mu.Lock()
 	s.err, s.wasSlow, s.writing = err, time.Since(s.writing) >= slowAfter, time.Time{}

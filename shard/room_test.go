@@ -1,0 +1,137 @@
+package shard_test
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/internal/base/diskspace"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/shard"
+)
+
+const (
+	smallDiskBytes = 16 << 20
+	smallReserve   = smallDiskBytes / 4
+)
+
+// smallDisk is a node's data directory, as if it were a volume of its own.
+type smallDisk struct {
+	dir     string
+	foreign atomic.Int64 // the bytes of other programs
+}
+
+func (d *smallDisk) space(string) diskspace.Space {
+	used := d.foreign.Load()
+	_ = filepath.WalkDir(d.dir, func(_ string, e fs.DirEntry, err error) error {
+		if err == nil {
+			if info, err := e.Info(); err == nil { // a compaction may have removed it
+				used += info.Size()
+			}
+		}
+		return nil
+	})
+	return diskspace.Space{Free: max(0, smallDiskBytes-used), Total: smallDiskBytes}
+}
+
+func (d *smallDisk) open(t *testing.T, c *hearsaytest.Cluster, i int, name string) *shard.Map[string] {
+	t.Helper()
+	opts := shard.WithSpace(shard.WithShards(shard.Options[string]{Merge: shard.Later[string]}, 8), d.space)
+	m, err := shard.Open(t.Context(), c.Node(i), name, opts)
+	if err == nil {
+		err = m.WaitSettled(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+var page = strings.Repeat("x", 64<<10)
+
+func TestMapsLeaveDiskSpaceToTheNode(t *testing.T) {
+	testsize.Medium(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 1, Disks: true})
+		d := &smallDisk{dir: c.Dir(0)}
+		maps := []*shard.Map[string]{d.open(t, c, 0, "a"), d.open(t, c, 0, "b")}
+		put := func(i int) error {
+			err := maps[i%2].Put(t.Context(), fmt.Sprint(i), page)
+			synctest.Wait()
+			if free := d.space("").Free; free < smallReserve {
+				t.Fatalf("after a write of key %d, only %d bytes are free", i, free)
+			}
+			return err
+		}
+		keys := 0
+		err := put(keys)
+		for ; err == nil; err = put(keys) {
+			keys++
+		}
+		if !errors.Is(err, shard.ErrFull) || keys*len(page) < smallDiskBytes/6 || keys*len(page) > smallDiskBytes/4 {
+			t.Fatalf("key %d gets %v", keys, err)
+		}
+		if problem := maps[keys%2].Stats().DiskProblem; !strings.Contains(problem, "no room") {
+			t.Errorf("the problem is %q", problem)
+		}
+		for i := range 2 * smallDiskBytes / len(page) { // only compactions make room for these
+			if err := put(i % keys); err != nil {
+				t.Fatalf("overwrite %d: %v", i, err)
+			}
+		}
+		for i := range keys / 2 {
+			if err := maps[i%2].Delete(t.Context(), fmt.Sprint(i)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(time.Second)
+		if err := put(keys); err != nil {
+			t.Errorf("after deletions: %v", err)
+		}
+	})
+}
+
+func TestADiskThatOthersFillRefusesNewDataAndThenCostsOneCopy(t *testing.T) {
+	testsize.Medium(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 3, Disks: true})
+		var d *smallDisk
+		var maps []*shard.Map[string]
+		for i := range 3 {
+			d = &smallDisk{dir: c.Dir(i)}
+			maps = append(maps, d.open(t, c, i, "m"))
+		}
+		keys := 0
+		wantWrites := func(free int64, want error) {
+			t.Helper()
+			d.foreign.Store(smallDiskBytes - free)
+			time.Sleep(time.Second)
+			_ = maps[0].Put(t.Context(), "first", "v") // a member looks at its disk when it writes
+			time.Sleep(10 * time.Second)
+			for range 16 {
+				keys++
+				if err := maps[0].Put(t.Context(), fmt.Sprint(keys), "v"); !errors.Is(err, want) {
+					t.Fatalf("with %d bytes free, a write gets %v, want %v", free, err, want)
+				}
+			}
+		}
+		wantWrites(smallReserve, shard.ErrFull)
+		wantWrites(smallDiskBytes, nil)
+		before := maps[2].Stats().DiskBytes
+		wantWrites(smallReserve/4, nil)
+		if stats := maps[2].Stats(); stats.DiskBytes > before || !strings.Contains(stats.DiskProblem, "too little free space") {
+			t.Errorf("the files had %d bytes, and now the member has %+v", before, stats)
+		}
+		wantWrites(smallDiskBytes, nil)
+		if problem := maps[2].Stats().DiskProblem; problem != "" {
+			t.Error(problem)
+		}
+	})
+}
