@@ -54,6 +54,12 @@ httpReadNetworks: []
 # queries, its pod is the caller, so it must run in each zone, and its own Service must prefer the zone too.
 dnsPreferZone: false
 
+# Sharded maps that the agents hold (docs/maps.md). Each is a name, or has options:
+#   [carts, {name: pages, cache: true, copies: 1, ttl: 5m, maxBytes: 256Mi}]
+# maxBytes is the memory for the map at each agent, 1Gi by default. Unless the map is a cache, its files take up to three times
+# as much, so the chart refuses a StatefulSet whose storage is too small. One map with the default limit needs 5Gi.
+maps: []
+
 # An existing etcd cluster, from which the agents serve sessions, locks and transactions.
 etcd:
   # The client URLs of its members, such as [https://etcd-0.etcd:2379, https://etcd-1.etcd:2379].

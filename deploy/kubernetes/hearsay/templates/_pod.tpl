@@ -46,8 +46,9 @@ spec:
     - name: {{ if kindIs "map" . }}{{ include "hearsay.text" .name | quote }}{{ else }}{{ include "hearsay.text" . | quote }}{{ end }}
     {{- end }}
   {{- end }}
+  {{- /* Maps add 20 s. */}}
   # After the delay the agent leaves gracefully within 5 s, and then saves its state.
-  terminationGracePeriodSeconds: {{ add $delay 30 }}
+  terminationGracePeriodSeconds: {{ add $delay 30 (get $settings "maps" | empty | ternary 0 20) }}
   securityContext:
     {{- if $daemon }}
     # Root, since the directory of the node belongs to root, but without any of its rights.

@@ -90,6 +90,7 @@ headless, because a cluster IP leads each connection to one random pod, so pods 
 {{- end }}
 {{- with include "hearsay.text" .Values.httpReadNetworks }}{{ $_ := set $all "http-read-networks" . }}{{ end }}
 {{- if include "hearsay.isOn" .Values.dnsPreferZone }}{{ $_ := set $all "dns-prefer-zone" "true" }}{{ end }}
+{{- with include "hearsay.maps" . }}{{ $_ := set $all "maps" . }}{{ end }}
 {{- $etcd := include "hearsay.etcdSettings" . | fromJson }}
 {{- $all = merge $all $etcd }}
 {{- range $key, $value := $given }}{{ $_ := set $all $key $value }}{{ end }}

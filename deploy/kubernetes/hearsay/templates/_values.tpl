@@ -18,7 +18,7 @@ nor the schema, so the known names are repeated here. A test checks that none is
 }}
 {{- $known := list
   "global" "kind" "nameOverride" "fullnameOverride" "replicas" "imagePullSecrets" "secret" "acl" "aclDefaultToken" "dnsPreferZone"
-  "httpReadNetworks" "allowWeakerSecurity" "settings" "storage" "storageClass" "hostPath" "hostNetwork" "stopDelaySeconds" "updateStrategy"
+  "httpReadNetworks" "maps" "allowWeakerSecurity" "settings" "storage" "storageClass" "hostPath" "hostNetwork" "stopDelaySeconds" "updateStrategy"
   "priorityClassName" "resources" "tolerations" "nodeSelector" "affinity" "topologySpreadConstraints" "podAnnotations"
   "podLabels" "serviceAccountName" "extraVolumes" "extraVolumeMounts" "extraEnv" "initContainers"
 }}

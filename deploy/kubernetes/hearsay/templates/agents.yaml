@@ -67,3 +67,4 @@ spec:
 {{- end }}
 {{- include "hearsay.requireSingleCopy" . }}
 {{- include "hearsay.keepProtections" . }}
+{{- include "hearsay.requireRoomForMaps" . }}
