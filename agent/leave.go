@@ -16,14 +16,16 @@ import (
 
 // sayGoodbye leaves for a stop. It fails only if data is lost: that on the disk is sent after the next start.
 func (a *Agent) sayGoodbye() error {
+	a.leaving.Store(true)
+	errMaps := a.closeMaps()
 	ctx, cancel := context.WithTimeout(context.Background(), a.cfg.LeaveTimeout)
 	defer cancel()
 	report, err := a.leave(ctx)
 	a.logLeft(ctx, report, err)
 	if errors.Is(err, hearsay.ErrUndelivered) {
-		return err
+		return errors.Join(errMaps, err)
 	}
-	return nil
+	return errMaps
 }
 
 // AwaitOtherCopy lets the HTTP interface refuse a leave that would abandon data; see door.Inside.AwaitOtherCopy.

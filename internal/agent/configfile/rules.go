@@ -10,6 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/dnsaddr"
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpaddr"
+	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/setting"
 	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
@@ -22,6 +23,7 @@ var rules = map[string]func(string) error{
 	"host-name":      hostName,
 	"host-port":      hostPort,
 	"http-addresses": httpAddrs,
+	"map":            func(v string) error { _, err := maps.Parse(v); return err },
 	"node-address":   func(v string) error { return node(hearsay.Config{Advertise: v}) },
 	"node-name":      func(v string) error { return member.Name(v).Validate() },
 	"not-negative":   notNegative,

@@ -17,9 +17,19 @@ func (b *backend) leaveCluster(w http.ResponseWriter, r *http.Request) (api.Leav
 		return api.LeaveReport{}, err
 	}
 	lasting := context.WithoutCancel(r.Context())
+	reopen, err := b.agent.HandOverMaps(force)
+	if err != nil && !force {
+		reopen()
+		return api.LeaveReport{}, refuse(http.StatusConflict, api.ReasonOnlyCopy, err.Error()+
+			"; the agent keeps running: repeat the leave when another agent holds its maps, or abandon their keys with hearsay leave --force")
+	}
+	if err != nil {
+		addProblem(w, err.Error())
+	}
 	if !force {
 		resume, err := awaitOtherCopy(lasting, b.agent)
 		if err != nil {
+			reopen()
 			return api.LeaveReport{}, err
 		}
 		defer resume()

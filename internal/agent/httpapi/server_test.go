@@ -222,6 +222,8 @@ func (f *fake) MetaByMember(string) map[member.NodeID][]byte { return nil }
 
 func (f *fake) Bootstrap(context.Context) error { return nil }
 
+func (f *fake) HandOverMaps(bool) (reopen func(), err error) { return func() {}, nil }
+
 func (f *fake) AwaitOtherCopy(context.Context) (resume func(), err error) { return func() {}, nil }
 
 func (f *fake) HasNewSeeds() bool { return true }

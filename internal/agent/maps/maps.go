@@ -28,9 +28,12 @@ type Maps struct {
 	node   *hearsay.Node
 	shares []*share // in the order of the configuration
 
+	openMu      sync.Mutex // held while opening is added to or waited for
 	opening     sync.WaitGroup
 	openCtx     context.Context // bounds the reading of files
 	stopOpening context.CancelFunc
+	closeCtx    context.Context // bounds all hand-overs
+	giveUp      context.CancelFunc
 
 	mu        sync.RWMutex
 	connected map[string]*shard.Map[[]byte] // only maps that exist, so clients cannot make it grow
@@ -46,10 +49,12 @@ type Map struct {
 func Start(node *hearsay.Node, held []Config) *Maps {
 	s := &Maps{node: node, connected: map[string]*shard.Map[[]byte]{}}
 	s.openCtx, s.stopOpening = context.WithCancel(context.Background())
+	s.closeCtx, s.giveUp = context.WithCancel(context.Background())
 	for _, cfg := range held {
-		s.shares = append(s.shares, &share{Config: cfg})
+		one := &share{Config: cfg}
+		s.shares = append(s.shares, one)
+		s.open(one)
 	}
-	s.open(s.shares)
 	return s
 }
 

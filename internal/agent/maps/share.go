@@ -20,26 +20,28 @@ type state struct {
 	err  error // why it is not open; [shard.ErrClosed] after an orderly end
 }
 
-// open reads the files of some shares, and then holds them, in the background.
-func (s *Maps) open(shares []*share) {
-	for _, one := range shares {
-		one.state.Store(&state{})
-		s.opening.Go(func() {
-			m, err := inside.Hold(s.openCtx, s.node, one.Name, one.options())
-			opened := &state{m, err}
-			one.state.Store(opened)
-			switch {
-			case err == nil:
-				go func() { one.state.CompareAndSwap(opened, &state{err: inside.AwaitEnd(m)}) }()
-			case s.openCtx.Err() == nil:
-				s.node.Logger().Error("cannot hold a map", "map", one.Name, "err", err)
-			}
-		})
-	}
+// open reads the files of a share, and then holds it, in the background.
+func (s *Maps) open(one *share) {
+	s.openMu.Lock()
+	defer s.openMu.Unlock()
+	one.state.Store(&state{})
+	s.opening.Go(func() {
+		m, err := inside.Hold(s.openCtx, s.node, one.Name, one.options())
+		opened := &state{m, err}
+		one.state.Store(opened)
+		switch {
+		case err == nil:
+			go func() { one.state.CompareAndSwap(opened, &state{err: inside.AwaitEnd(m)}) }()
+		case s.openCtx.Err() == nil:
+			s.node.Logger().Error("cannot hold a map", "map", one.Name, "err", err)
+		}
+	})
 }
 
 // StopOpening gives up the maps whose files are still being read, so that none opens after the node has released its data directory.
 func (s *Maps) StopOpening() {
+	s.openMu.Lock()
+	defer s.openMu.Unlock()
 	s.stopOpening()
 	s.opening.Wait()
 }

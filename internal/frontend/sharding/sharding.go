@@ -11,6 +11,9 @@ import (
 // Namespace has the internal facts about maps.
 const Namespace = "shard"
 
+// CardPrefix begins the keys of the metadata in which members describe their parts of maps.
+const CardPrefix = "shard/"
+
 // Site is what a node offers a map.
 type Site struct {
 	DataDir string // empty if the node has none

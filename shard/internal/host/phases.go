@@ -29,11 +29,12 @@ var ErrLastCopy = errors.New("no other member has taken the keys over")
 
 // life is how far a run has come.
 type life struct {
-	settled  chan struct{} // closed when the member has first settled
-	closing  atomic.Bool
-	closed   chan struct{} // closed when closeErr is set
-	closeErr error
-	refusal  atomic.Pointer[error] // why the member must not hold the map
+	settled   chan struct{} // closed when the member has first settled
+	closing   atomic.Bool
+	isForGood atomic.Bool   // the member will not return with its files
+	closed    chan struct{} // closed when closeErr is set
+	closeErr  error
+	refusal   atomic.Pointer[error] // why the member must not hold the map
 
 	stopped     chan struct{} // closed when the run has ended, and errLastSave is set
 	errLastSave error
@@ -134,6 +135,23 @@ func (h *Host) Close(ctx context.Context) error {
 	return h.closeOnce(ctx)
 }
 
+// CloseForGood is Close for a member that will not return. It hands over everything, and fails if any key stays behind.
+func (h *Host) CloseForGood(ctx context.Context) error {
+	h.isForGood.Store(true)
+	return h.Close(ctx)
+}
+
+// HasHeir reports whether another reachable member could take this one's keys.
+func (h *Host) HasHeir() bool {
+	v := h.view.Load()
+	for run := range v.Peers {
+		if isHeir(v.Cards[run].Phase) {
+			return true
+		}
+	}
+	return false
+}
+
 // CloseForLeave closes the map because its node is about to leave. If the program is closing it already, the program gets
 // the result.
 func (h *Host) CloseForLeave(ctx context.Context) error {
@@ -173,7 +191,7 @@ func (h *Host) closeOnce(ctx context.Context) error {
 	hasJoined, keys := v.Self.Phase != place.Waiting, 0
 	isEmpty := h.allShards((*shard).isEmpty)
 	h.eachShard(func(s *shard) {
-		if !s.isReleased() && !s.isSaved() {
+		if !s.isReleased() && (!s.isSaved() || h.isForGood.Load()) {
 			keys += s.copy.Len()
 		}
 	})
@@ -201,7 +219,7 @@ func (h *Host) closeOnce(ctx context.Context) error {
 
 	isKept := h.disk != nil && errDisk == nil
 	switch {
-	case keys == 0, h.cfg.Cache, isKept && !othersGoOn:
+	case keys == 0, h.cfg.Cache, isKept && !othersGoOn && !h.isForGood.Load():
 	case isKept:
 		h.closeErr = errors.Join(fmt.Errorf("close map %q with %d keys, which stay on the disk: %w", h.cfg.Name, keys, ErrLastCopy), cause)
 	case h.disk != nil:
@@ -220,7 +238,7 @@ func (h *Host) leave(ctx context.Context) error {
 		return nil
 	}
 	keeps := func(self *place.Card) {
-		self.Keeps = self.Disk != 0 && self.Health != place.Failed && !v.hasOldMember()
+		self.Keeps = self.Disk != 0 && self.Health != place.Failed && !v.hasOldMember() && !h.isForGood.Load()
 	}
 	if v.Self.Phase == place.Serving { // otherwise draining would make it an owner
 		h.enter(place.Draining, keeps)

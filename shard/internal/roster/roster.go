@@ -78,7 +78,7 @@ const (
 )
 
 // Topic returns a map's key in the metadata, which is also the prefix of its topics.
-func Topic(name string) string { return "shard/" + name }
+func Topic(name string) string { return sharding.CardPrefix + name }
 
 // RandomID returns a number that is not 0.
 func RandomID() uint64 { return rand.Uint64() | 1 }
@@ -207,7 +207,7 @@ func (r *Roster) ReadMetadata() {
 	r.learn(cards, nil)
 }
 
-// cardIn reads the card in a member's metadata. An agent's clients can write metadata, so a card speaks only for its own member.
+// cardIn reads the card in a member's metadata. A card speaks only for its own member, whoever has written it.
 func cardIn(text []byte, of member.NodeID) (c place.Card, isCard bool) {
 	err := json.Unmarshal(text, &c)
 	return c, err == nil && c.ID == of

@@ -1,0 +1,45 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
+	"github.com/hearsay-gossip/hearsay/shard"
+)
+
+func (c *Config) validateMaps() error {
+	_, err := maps.ParseAll(c.Maps)
+	if len(c.Maps) > 0 && c.MaxMessageSize < maps.MessageMin {
+		err = errors.Join(err, fmt.Errorf("maps need a max-message-size of at least %d", maps.MessageMin))
+	}
+	return err
+}
+
+func (a *Agent) startMaps() {
+	held, _ := maps.ParseAll(a.cfg.Maps) // they are valid
+	a.maps = maps.Start(a.node, held)
+}
+
+// closeMaps closes the maps for a stop. It fails only if keys are lost: those on the disk return with the next start.
+func (a *Agent) closeMaps() error {
+	err := a.maps.Close()
+	if err != nil {
+		a.cfg.Logger.Warn("the node leaves with keys that it could not hand over", "err", err)
+	}
+	if errors.Is(err, shard.ErrLastCopy) && a.cfg.DataDir == "" {
+		return err
+	}
+	return nil
+}
+
+// HandOverMaps implements httpapi.Agent.
+func (s surface) HandOverMaps(force bool) (reopen func(), err error) {
+	if !s.hasPeers() { // as with the KV store, the last agent leaves with its data
+		return func() {}, nil
+	}
+	if err := s.maps.CheckHeirs(); err != nil && !force {
+		return func() {}, err
+	}
+	return s.maps.HandOver()
+}

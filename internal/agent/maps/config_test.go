@@ -1,0 +1,44 @@
+package maps_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
+)
+
+func TestTheSettingIsReadOrExplained(t *testing.T) {
+	for text, want := range map[string]string{
+		"carts": "[{carts 0 0s 0 false}] <nil>",
+		"p:cache:copies=1:ttl=5m:max-bytes=256MiB": "[{p 1 5m0s 268435456 true}] <nil>",
+		"a:max-bytes=1.5Gi b:max-bytes=2MB":        "[{a 0 0s 1610612736 false} {b 0 0s 2000000 false}] <nil>",
+		"a:max-bytes=4096:cache=false":             "[{a 0 0s 4096 false}] <nil>",
+
+		"a a:cache":         "named twice",
+		"a/b":               "want a name",
+		"a=b":               "want a name",
+		"a:":                "want copies, ttl",
+		"a:ttl=1s:ttl=2s":   "ttl is given twice",
+		"a:ttl=5":           "want a duration",
+		"a:ttl=-1s":         "is negative",
+		"a:copies=0":        "want a number",
+		"a:copies=1":        "or 1 for a cache",
+		"a:cache=perhaps":   "want true or false",
+		"a:max-bytes=0":     "want a size",
+		"a:max-bytes=1e400": "want a size",
+	} {
+		if got := fmt.Sprintln(maps.ParseAll(strings.Fields(text))); !strings.Contains(got, want) {
+			t.Errorf("%s: %s, want %s", text, got, want)
+		}
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	f.Add("p:cache:copies=1:ttl=5m:max-bytes=256MiB")
+	f.Fuzz(func(t *testing.T, text string) {
+		if c, err := maps.Parse(text); err == nil && (c.Name == "" || c.Copies < 0 || c.TTL < 0 || c.MaxBytes < 0) {
+			t.Errorf("%q gives %+v", text, c)
+		}
+	})
+}
