@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 // openMap is a map of package shard, as its node sees it.
 type openMap interface {
 	Stats() ShardStats
+	Status() sharding.Status
 	// CloseForLeave hands the keys over, and closes the map.
 	CloseForLeave(context.Context) error
 	// Stop closes the map at once, and returns when its files are closed.
@@ -34,8 +34,9 @@ type openMaps struct {
 	dataDir     string
 	forgetAfter time.Duration
 
-	mu  sync.Mutex
-	all []openMap
+	mu        sync.Mutex
+	all       []openMap
+	connected []connectedMap
 }
 
 func (m *openMaps) configure(cfg *Config) {
@@ -60,14 +61,6 @@ func (m *openMaps) each(f func(openMap) error) error {
 	return errors.Join(errs...)
 }
 
-func (m *openMaps) read() (all []ShardStats) {
-	for _, one := range m.list() {
-		all = append(all, one.Stats())
-	}
-	slices.SortFunc(all, func(a, b ShardStats) int { return strings.Compare(a.Name, b.Name) })
-	return all
-}
-
 func (m *openMaps) close(ctx context.Context) error {
 	return m.each(func(one openMap) error { return one.CloseForLeave(ctx) })
 }
@@ -88,6 +81,7 @@ func (m *openMaps) stop() {
 // AddShard tells a node of a map, until remove is called. [Node.Stats] then includes its numbers, [Node.Leave] hands its
 // keys over, and [Node.Close] closes its files.
 func (inside) AddShard(n *Node, added openMap) (remove func()) {
+	n.watchProblems()
 	m := &n.shards
 	m.mu.Lock()
 	defer m.mu.Unlock()

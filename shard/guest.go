@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/shard/internal/call"
 	"github.com/hearsay-gossip/hearsay/shard/internal/host"
 	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
@@ -31,6 +32,7 @@ func connect(node *hearsay.Node, cfg host.Config) (*guest, error) {
 		members.KeepToExposed()
 	}
 	g.calls = call.New(g.ctx, call.Config{Node: node, Roster: members, Merge: cfg.Merge, Load: cfg.Load, TTL: cfg.TTL})
+	context.AfterFunc(g.ctx, door.Inside.AddConnectedShard(node, g))
 	members.Follow(nil, g.stop)
 	return g, nil
 }
@@ -54,6 +56,9 @@ func (g *guest) Close(ctx context.Context) error {
 }
 
 func (g *guest) Keys(func(string) bool)          {}
-func (g *guest) Stats() hearsay.ShardStats       { return hearsay.ShardStats{Name: g.name} }
 func (g *guest) Register(string, host.Operation) {}
 func (g *guest) Explain(err error) error         { return err }
+
+func (g *guest) Stats() hearsay.ShardStats {
+	return hearsay.ShardStats{Name: g.name, Calls: g.calls.Stats()}
+}

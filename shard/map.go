@@ -241,5 +241,5 @@ func (m *Map[V]) Locate(key string) (ids []member.NodeID) {
 	return ids
 }
 
-// Stats returns the present numbers of this member. Those of an open map are also part of the node's Stats, and so of its metrics.
+// Stats returns the present numbers of this member. Until the map is closed, they are also part of the node's Stats, and so of its metrics.
 func (m *Map[V]) Stats() hearsay.ShardStats { return m.part.Stats() }

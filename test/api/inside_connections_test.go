@@ -10,6 +10,7 @@ import (
 	. "github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 )
@@ -37,6 +38,7 @@ func TestAnExpulsionEndsConnectionsAtOnce(t *testing.T) {
 type leavingMap struct{ onLeave func() }
 
 func (*leavingMap) Stats() ShardStats                       { return ShardStats{} }
+func (*leavingMap) Status() sharding.Status                 { return sharding.Status{} }
 func (*leavingMap) Stop()                                   {}
 func (*leavingMap) Holders(string) map[member.NodeID]uint64 { return nil }
 func (*leavingMap) Reconsider()                             {}

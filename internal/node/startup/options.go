@@ -11,6 +11,8 @@ import (
 type Options struct {
 	// Dir is a data directory that is already open, since an agent reads it before its node starts.
 	Dir *datadir.Dir
+	// IsAgent is set if the node is part of an agent, which then logs and publishes the problems of the node.
+	IsAgent bool
 	// Afresh makes the node give up its shared facts; see [datadir.OpenAfresh].
 	Afresh bool
 	// Life stops the node when it ends, and its cause becomes the node's Err.

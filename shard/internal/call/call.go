@@ -49,6 +49,7 @@ type Config struct {
 // Caller makes the calls of one member. It is safe for concurrent use. An error wraps [ErrUncertain] if a write may have taken effect.
 type Caller struct {
 	Config
+	counts
 	ctx    context.Context // ends when the map is closed
 	shards []shard
 	spare  sync.Pool // of *pending
@@ -77,7 +78,7 @@ var errNoHolder = fmt.Errorf("%w: no member holds the map", ErrUnavailable)
 
 // New returns a caller that works until ctx ends.
 func New(ctx context.Context, cfg Config) *Caller {
-	return &Caller{Config: cfg, ctx: ctx, shards: make([]shard, len(cfg.Roster.View().Homes))}
+	return &Caller{Config: cfg, counts: counts{origin: time.Now()}, ctx: ctx, shards: make([]shard, len(cfg.Roster.View().Homes))}
 }
 
 // Drain refuses further writes, and waits for those in progress until ctx ends.
@@ -92,16 +93,19 @@ func (c *Caller) request(op message.Op, key string) *message.Request {
 }
 
 // Put sets the value of a key.
-func (c *Caller) Put(ctx context.Context, key string, value []byte, expiry message.Expiry) error {
+func (c *Caller) Put(ctx context.Context, key string, value []byte, expiry message.Expiry) (err error) {
 	q := c.request(message.Put, key)
+	defer c.count(putCall, q.Shard, c.now(), &err)
 	q.Value, q.Expiry = value, expiry
-	_, err := c.do(ctx, q)
+	_, err = c.do(ctx, q)
 	return err
 }
 
 // Delete removes a key.
-func (c *Caller) Delete(ctx context.Context, key string) error {
-	_, err := c.do(ctx, c.request(message.Delete, key))
+func (c *Caller) Delete(ctx context.Context, key string) (err error) {
+	q := c.request(message.Delete, key)
+	defer c.count(deleteCall, q.Shard, c.now(), &err)
+	_, err = c.do(ctx, q)
 	return err
 }
 
@@ -109,12 +113,14 @@ func (c *Caller) Delete(ctx context.Context, key string) error {
 func (c *Caller) Run(ctx context.Context, key, name string, argument []byte, expiry message.Expiry) (result string, ran bool, err error) {
 	q := c.request(message.Run, key)
 	q.Name, q.Value, q.Expiry = name, argument, expiry
+	began := c.now()
 	r, err := c.do(ctx, q)
 	if errors.Is(err, errNoOperation) || errors.Is(err, hearsay.ErrTooOld) {
 		if !errors.Is(err, ErrUncertain) {
 			return "", false, nil
 		}
 	}
+	c.count(opCall, q.Shard, began, &err)
 	return r.Value, true, err
 }
 

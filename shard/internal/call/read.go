@@ -62,8 +62,9 @@ func (c *Caller) resolve(key string, r replica.Record) (e message.Entry, _ error
 }
 
 // Get returns the entry of a key. A cache loads a missing key, and gives it an expiry.
-func (c *Caller) Get(ctx context.Context, key string, expiry message.Expiry) (Tagged, error) {
+func (c *Caller) Get(ctx context.Context, key string, expiry message.Expiry) (_ Tagged, err error) {
 	q := c.request(message.Get, key)
+	defer c.count(getCall, q.Shard, c.now(), &err)
 	q.Flags, q.Expiry = message.Loads, expiry
 	if c.Load != nil {
 		q.Flags |= message.CanLoad

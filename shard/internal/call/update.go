@@ -58,7 +58,7 @@ type outcome struct {
 }
 
 // Update applies a function to a key. An error of the function is returned as it is, once the entry that it has got is confirmed.
-func (c *Caller) Update(ctx context.Context, key string, f Change) error {
+func (c *Caller) Update(ctx context.Context, key string, f Change) (err error) {
 	if err := checkSize(key, nil); err != nil {
 		return err
 	}
@@ -73,6 +73,7 @@ func (c *Caller) Update(ctx context.Context, key string, f Change) error {
 		return edit, nil
 	}
 	q := c.request(message.Get, key)
+	defer c.count(updateCall, q.Shard, c.now(), &err)
 	o, uncertain, isSlow := c.tryLuck(ctx, q, checked), false, false
 	for began := time.Now(); ; o = c.lineUp(ctx, q, checked, isSlow) {
 		uncertain, isSlow = uncertain || o.uncertain, isSlow || o.wasSlow

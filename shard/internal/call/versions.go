@@ -8,6 +8,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
@@ -27,7 +28,8 @@ func (t Tagged) Versions() (n int) {
 }
 
 // GetApart returns the concurrent values of a key without merging them, the latest first, and their tag. It loads no missing key.
-func (c *Caller) GetApart(ctx context.Context, key string) (entries []message.Entry, tag string, _ error) {
+func (c *Caller) GetApart(ctx context.Context, key string) (entries []message.Entry, tag string, err error) {
+	defer c.count(getCall, place.ShardOf(key, len(c.shards)), c.now(), &err)
 	q := c.request(message.Get, key)
 	q.Flags = message.Apart
 	r, err := c.do(ctx, q)
@@ -46,7 +48,8 @@ func (c *Caller) GetApart(ctx context.Context, key string) (entries []message.En
 
 // EditIf sets or removes a key if a condition holds for its tag, which is empty for a missing key. A nil condition always holds. After a
 // Set, it returns the tag of the new value.
-func (c *Caller) EditIf(ctx context.Context, key string, edit message.Edit, holds func(tag string) bool) (tag string, isDone bool, _ error) {
+func (c *Caller) EditIf(ctx context.Context, key string, edit message.Edit, holds func(tag string) bool) (tag string, isDone bool, err error) {
+	defer c.count(kindOf(edit, holds != nil), place.ShardOf(key, len(c.shards)), c.now(), &err)
 	if err := checkSize(key, edit.Value); err != nil {
 		return "", false, err
 	}

@@ -197,5 +197,6 @@ func (m diskMember) Saved(ticket uint64) {
 }
 
 func (m diskMember) Warn(err error) {
+	m.disk.host.vitals.noteCompactionFailure(err)
 	m.disk.host.log.Warn("cannot compact the files of a map", "err", err)
 }

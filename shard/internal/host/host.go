@@ -59,6 +59,7 @@ type Host struct {
 
 	life
 	upkeep
+	vitals     vitals
 	operations sync.Map // of Operation, by name
 
 	bytes, ownedBytes       atomic.Int64
@@ -148,6 +149,7 @@ func Open(ctx context.Context, node *hearsay.Node, cfg Config) (*Host, error) {
 	})
 	h.roster.AnswerGreetings()
 	h.answerLetters()
+	h.answerOperators()
 	h.roster.Follow(h.onView, h.Stop)
 	if err := h.taken(); err != nil && node.Ready() == nil {
 		h.Stop()

@@ -1,11 +1,9 @@
 package host
 
 import (
-	"slices"
 	"strings"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
@@ -27,39 +25,6 @@ func (h *Host) Keys(yield func(string) bool) {
 			}
 		}
 	}
-}
-
-// Stats returns the present numbers.
-func (h *Host) Stats() hearsay.ShardStats {
-	stats := hearsay.ShardStats{
-		Name: h.cfg.Name, Bytes: h.bytes.Load(), MaxBytes: h.cfg.MaxBytes,
-		Lost: h.lost.Load(), Merges: h.merges.Load(), Evictions: h.evictions.Load(),
-	}
-	h.eachShard(func(s *shard) {
-		stats.Keys += s.copy.Len()
-		if !s.isSettled() {
-			stats.Moving++
-		}
-		if s.lead != nil && !s.complete {
-			stats.Unavailable++
-		}
-		if s.lead != nil && h.cfg.Copies > 1 && s.view.InOneZone(s.index) {
-			stats.InOneZone++
-		}
-	})
-	for _, absent := range h.ledger.absent() {
-		if stats.Unavailable > 0 && absent.IsAwaited() {
-			stats.Awaited = append(stats.Awaited, absent.Name)
-		}
-	}
-	slices.Sort(stats.Awaited)
-	if h.disk != nil {
-		stats.DiskBytes = h.disk.Size()
-		if _, err := h.disk.Health(); err != nil {
-			stats.DiskProblem = err.Error()
-		}
-	}
-	return stats
 }
 
 // nameOf returns the name of a member, or its ID if the node does not list it.

@@ -75,6 +75,7 @@ func (h *Host) Serve(q *message.Request, reply message.Reply) {
 	}
 	c := parked{Request: q, reply: reply, since: h.noteAwake()}
 	s.mu.Lock()
+	s.served.calls++
 	s.serve(c)
 	s.mu.Unlock()
 	h.evict()
@@ -123,6 +124,7 @@ func (l *lead) executeOnKey(c parked) {
 	isConditional := c.Op == message.Swap || c.Op == message.Check
 	switch {
 	case isConditional && c.Version != old.Tag():
+		l.served.conflicts++
 		c.refuse(message.Conflict, "")
 	case l.holdBack(c):
 		return
@@ -241,6 +243,7 @@ func (l *lead) whoIsFull() string {
 
 // get answers a Get.
 func (l *lead) get(c parked, found replica.Record) {
+	l.served.noteRead(found != "")
 	if found == "" && l.load(c) {
 		return
 	}

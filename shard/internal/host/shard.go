@@ -36,6 +36,7 @@ type shard struct {
 	edition uint64         // counts the events that make an answer to a report obsolete
 
 	bytes, ownedBytes int64 // as the host has counted them
+	served            served
 }
 
 func (s *shard) locked(f func()) {

@@ -183,6 +183,7 @@ func (s *stall) review(h *Host) {
 	stats := h.Stats()
 	if stats.Moving != s.moving || stats.Moving == 0 {
 		s.moving, s.since = stats.Moving, time.Now()
+		h.vitals.noteStall("")
 	}
 	if time.Since(s.since) < stallPatience {
 		return
@@ -193,10 +194,14 @@ func (s *stall) review(h *Host) {
 		attrs = append(attrs, "awaited", stats.Awaited)
 	}
 	last := h.roster.Endpoint.TakeObstacle()
+	reason := "its shards have stopped moving"
 	if err := h.WaitsFor(); err != nil {
 		attrs = append(attrs, "err", err)
+		reason = err.Error()
 	} else if last != nil {
 		attrs = append(attrs, "peer", h.nameOf(last.Peer), "err", last.Err)
+		reason = "a request to " + h.nameOf(last.Peer) + " has failed: " + last.Err.Error()
 	}
+	h.vitals.noteStall(reason)
 	h.log.Warn("map does not settle", attrs...)
 }

@@ -1,0 +1,72 @@
+package sharding
+
+import "github.com/hearsay-gossip/hearsay/member"
+
+// Card has those fields of a member's card that nodes outside the map read.
+type Card struct {
+	Epoch    uint64
+	Phase    Phase
+	Protocol int // 0 in release 0.11, which answers no request for its [Status]
+}
+
+// Phase is how far a member has come. It has the numbers of the map's protocol.
+type Phase uint8
+
+// The phases.
+const (
+	Waiting Phase = iota
+	Greeting
+	Copying
+	Serving
+	Draining
+	Leaving
+	Gone
+)
+
+// StatusTopic returns the topic on which a member answers an empty request with its [Status], as JSON.
+func StatusTopic(name string) string { return CardPrefix + name + "/status" }
+
+// LocateTopic returns the topic on which a member answers with a [Location], as JSON. The request is the position of a key on
+// the ring as 8 bytes, big-endian, so that the key itself does not travel.
+func LocateTopic(name string) string { return CardPrefix + name + "/locate" }
+
+// Location says which members should have a key.
+type Location struct {
+	Shard int
+	Homes []member.NodeID // the owner first; empty while there is none
+}
+
+// Status is what one member says about its part of a map. It has no keys of the map.
+type Status struct {
+	Name           string
+	Phase          Phase
+	Cache          bool
+	Shards, Copies int
+	Layout         uint64 // equal at members that place the shards alike
+
+	Keys, OwnedKeys            int
+	Bytes, MaxBytes, DiskBytes int64
+	Full                       bool    // it refuses writes that add data
+	Shortage                   string  // set if it does so for lack of disk space
+	CallsPerSecond             float64 // that it has served in the last few seconds
+
+	Owned int // shards
+	// Unsettled are the shards that it does not know to have an owner and all their copies, and Unavailable those of its own of
+	// which no reachable member has a complete copy.
+	Unsettled, Unavailable []int
+	WaitsFor               string // for whom the unavailable shards wait, as text for people
+	// FewestCopies is the least number of running copies among the available shards that it owns; 0 if it owns none.
+	// ExpectedCopies is Copies, unless the map has never had that many members.
+	FewestCopies, ExpectedCopies int
+	LostLately                   int // shards that it has begun to serve in the last hour, although they may lack writes
+
+	Absent      []Absent // ordered by name
+	DiskProblem string
+	Stall       string // why its shards have stopped moving
+}
+
+// Absent is a member that does not run, and has neither handed all its copies over nor been given up.
+type Absent struct {
+	ID         member.NodeID
+	Name, Zone string
+}

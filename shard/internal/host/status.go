@@ -1,0 +1,225 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/fault"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
+)
+
+const (
+	// rateWindow is the shortest time over which the rate of calls is taken.
+	rateWindow = 2 * time.Second
+	// lossMemory is how long a loss stays a problem. It is over at once, but an operator has to learn of it.
+	lossMemory = time.Hour
+	// compactionMemory is how long a failed compaction stays a problem. The store tries again sooner.
+	compactionMemory = 90 * time.Second
+	// statusesAtOnce is how many requests of agents a member answers at once.
+	statusesAtOnce = 2
+)
+
+// served counts what a member has done as the owner of a shard. The shard's lock guards it, which each call holds anyway.
+type served struct{ calls, hits, misses, conflicts uint64 }
+
+func (s *served) noteRead(isFound bool) {
+	if isFound {
+		s.hits++
+	} else {
+		s.misses++
+	}
+}
+
+// vitals is what a member remembers for its status. The periodic review of stalls keeps it current.
+type vitals struct {
+	mu           sync.Mutex
+	older, newer sample // of the served calls
+	lost, known  uint64 // lost shards: all, and those that are no problem any more
+	lostAt       time.Time
+	mostMembers  int
+	stall        string
+	uncompacted  string // why the last compaction has failed
+	compactedAt  time.Time
+}
+
+type sample struct {
+	at    time.Time
+	calls uint64
+}
+
+func (v *vitals) noteStall(reason string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.stall = reason
+}
+
+func (v *vitals) noteCompactionFailure(err error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.uncompacted, v.compactedAt = err.Error(), time.Now()
+}
+
+// complete takes the present numbers, and adds to a status what depends on earlier ones.
+func (v *vitals) complete(s *sharding.Status, calls, lost uint64, members int) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	now := time.Now()
+	calls = max(calls, v.newer.calls) // a concurrent caller may have counted later
+	if now.Sub(v.newer.at) >= rateWindow {
+		v.older, v.newer = v.newer, sample{now, calls}
+	}
+	if !v.older.at.IsZero() {
+		s.CallsPerSecond = float64(calls-v.older.calls) / now.Sub(v.older.at).Seconds()
+	}
+	if lost > v.lost {
+		v.lost, v.lostAt = lost, now
+	}
+	if now.Sub(v.lostAt) >= lossMemory {
+		v.known = v.lost
+	}
+	v.mostMembers = max(v.mostMembers, members)
+	s.LostLately, s.ExpectedCopies = int(v.lost-v.known), min(s.Copies, v.mostMembers)
+	if len(s.Unsettled) > 0 {
+		s.Stall = v.stall
+	}
+	if s.DiskProblem == "" && now.Sub(v.compactedAt) < compactionMemory {
+		s.DiskProblem = v.uncompacted
+	}
+}
+
+// Status returns what operators see of this member.
+func (h *Host) Status() sharding.Status {
+	status, _ := h.inspect()
+	return status
+}
+
+// Stats returns the present numbers.
+func (h *Host) Stats() hearsay.ShardStats {
+	status, stats := h.inspect()
+	stats.Calls = h.Calls.Stats()
+	for _, p := range fault.OfMap(&status) {
+		stats.Problems = append(stats.Problems, p.Code)
+	}
+	return stats
+}
+
+// inspect makes one pass over the shards.
+func (h *Host) inspect() (sharding.Status, hearsay.ShardStats) {
+	v := h.view.Load()
+	status := sharding.Status{
+		Name: h.cfg.Name, Phase: sharding.Phase(v.Self.Phase), Cache: v.isCache, Shards: len(h.shards), Copies: h.cfg.Copies, Layout: v.Sum,
+		Bytes: h.bytes.Load(), MaxBytes: h.cfg.MaxBytes, Absent: h.absentees(v),
+	}
+	status.Full = v.Self.Full || (!v.isCache && status.Bytes >= status.MaxBytes)
+	stats := hearsay.ShardStats{
+		Name: h.cfg.Name, Bytes: status.Bytes, MaxBytes: status.MaxBytes,
+		Lost: h.lost.Load(), Merges: h.merges.Load(), Evictions: h.evictions.Load(),
+	}
+	h.eachShard(func(s *shard) { s.inspect(&status, &stats) })
+	if h.disk != nil {
+		status.DiskBytes = h.disk.Size()
+		if _, err := h.disk.health(); err != nil {
+			status.DiskProblem = err.Error()
+		}
+		if err := h.disk.shortage(); err != nil {
+			status.Full, status.Shortage = true, err.Error()
+		}
+	}
+	for _, absent := range h.ledger.absent() {
+		if len(status.Unavailable) > 0 && absent.IsAwaited() {
+			stats.Awaited = append(stats.Awaited, absent.Name)
+		}
+	}
+	slices.Sort(stats.Awaited)
+	stats.Keys, stats.Moving, stats.Unavailable = status.Keys, len(status.Unsettled), len(status.Unavailable)
+	stats.DiskBytes, stats.DiskProblem = status.DiskBytes, cmp.Or(status.DiskProblem, status.Shortage)
+
+	members := len(status.Absent)
+	for _, c := range v.Cards {
+		if c.Phase.Serves() {
+			members++
+		}
+	}
+	h.vitals.complete(&status, stats.Served, stats.Lost, members)
+	return status, stats
+}
+
+// inspect adds a shard to the numbers of its member.
+func (s *shard) inspect(status *sharding.Status, stats *hearsay.ShardStats) {
+	stats.Served += s.served.calls
+	stats.Hits += s.served.hits
+	stats.Misses += s.served.misses
+	stats.Conflicts += s.served.conflicts
+	status.Keys += s.copy.Len()
+	if !s.isSettled() {
+		status.Unsettled = append(status.Unsettled, s.index)
+	}
+	if s.lead == nil {
+		return
+	}
+	status.Owned++
+	if s.host.cfg.Copies > 1 && s.view.InOneZone(s.index) {
+		stats.InOneZone++
+	}
+	if !s.complete {
+		status.Unavailable = append(status.Unavailable, s.index)
+		status.WaitsFor = cmp.Or(status.WaitsFor, s.lead.awaits)
+		return
+	}
+	status.OwnedKeys += s.copy.Len()
+	copies := 1
+	for _, f := range s.lead.followers {
+		if f.state == current {
+			copies++
+		}
+	}
+	status.FewestCopies = min(cmp.Or(status.FewestCopies, copies), copies)
+}
+
+// absentees returns the members that may return with their disks, and those that have failed and were neither retired nor replaced.
+func (h *Host) absentees(v *view) (all []sharding.Absent) {
+	for _, holder := range h.ledger.absent() {
+		if holder.IsAwaited() {
+			all = append(all, sharding.Absent{ID: holder.ID, Name: holder.Name, Zone: holder.Zone})
+		}
+	}
+	for _, c := range h.roster.AllCards() {
+		m, listed := h.node.LookupID(c.ID)
+		hasFailed := listed && (m.State == member.Suspect || m.State == member.Dead) && m.Standing != member.Replaced
+		if hasFailed && c.Phase != place.Gone && v.peers[c.Run] == nil {
+			all = append(all, sharding.Absent{ID: c.ID, Name: m.Name, Zone: c.Zone})
+		}
+	}
+	slices.SortFunc(all, func(a, b sharding.Absent) int { return cmp.Or(strings.Compare(a.Name, b.Name), a.ID.Compare(b.ID)) })
+	return slices.CompactFunc(all, func(a, b sharding.Absent) bool { return a.ID == b.ID })
+}
+
+// answerOperators answers the requests of agents, until the map is closed.
+func (h *Host) answerOperators() {
+	ctx := door.WithoutDebt(h.ctx)
+	door.Inside.HandleMethod(ctx, h.node, sharding.StatusTopic(h.cfg.Name), statusesAtOnce, func(context.Context, hearsay.Question) ([]byte, error) {
+		return json.Marshal(h.Status())
+	})
+	door.Inside.HandleMethod(ctx, h.node, sharding.LocateTopic(h.cfg.Name), statusesAtOnce, func(_ context.Context, q hearsay.Question) ([]byte, error) {
+		if len(q.Payload) != 8 {
+			return nil, errors.New("want the position of a key")
+		}
+		v := h.view.Load()
+		at := sharding.Location{Shard: int(binary.BigEndian.Uint64(q.Payload) % uint64(len(h.shards)))}
+		for _, home := range v.Homes[at.Shard] {
+			at.Homes = append(at.Homes, v.Cards[home.Run].ID)
+		}
+		return json.Marshal(at)
+	})
+}
