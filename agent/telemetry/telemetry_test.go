@@ -44,8 +44,13 @@ func numbers() hearsay.Stats {
 	s.Requests = hearsay.RequestStats{Answered: 961, HandlerFailed: 962, Busy: 963, NoHandler: 964, Gone: 965, TimedOut: 966, Canceled: 967, Other: 968}
 	s.Shards = []hearsay.ShardStats{{
 		Name: "carts", Keys: 971, Bytes: 972, MaxBytes: 973, Moving: 974, Unavailable: 975, Lost: 976, Merges: 977,
-		InOneZone: 978, DiskBytes: 979, Evictions: 980,
+		InOneZone: 978, DiskBytes: 979, Evictions: 980, Awaited: []string{"a", "b"}, DiskProblem: "full", Problems: []string{"map-full"},
+		Served: 981, Hits: 982, Misses: 983, Conflicts: 984,
+	}, {
+		Name:  "connected",
+		Calls: []hearsay.ShardCallStats{{Call: "get", Succeeded: 985, Unavailable: 986, Full: 987, TimedOut: 988, Other: 989}},
 	}}
+	s.Shards[1].Calls[0].Latency.Add(time.Millisecond, 985)
 	s.Shared = hearsay.SharedStats{Keys: 501, Bytes: 502, Divergences: 503, Missing: 504, Unspread: 505, InStep: 4500 * time.Millisecond}
 	for i := range s.Messages.Latency.Counts {
 		s.Messages.Latency.Counts[i] = uint64(i + 2)

@@ -90,6 +90,20 @@ var faults = []fault{
 	{"a datacenter is out of reach", `abcde hearsay_links_up{datacenter="ap"} 0`, []string{"HearsayDatacenterUnreachable"}},
 	{"old data", "c hearsay_data_age_seconds 60\nc hearsay_shared_facts_missing 3", []string{"HearsayDataStale c"}},
 	{"a full disk", `c hearsay_problem{code="disk-failing",severity="critical"} 1`, []string{"HearsayDiskFailing c"}},
+	{"a full map", `
+		abc hearsay_shard_problem{map="carts",code="map-full",severity="critical"} 1
+		abc hearsay_problem{code="map-full",severity="critical"} 1`, []string{"HearsayMapProblem map-full"}},
+	{"a map has lost keys", `
+		ab hearsay_shard_problem{map="carts",code="map-keys-lost",severity="critical"} 1
+		ab hearsay_problem{code="map-keys-lost",severity="critical"} 1`, []string{"HearsayMapProblem map-keys-lost"}},
+	{"a map has too few members", `
+		ab hearsay_shard_problem{map="carts",code="map-copies-low",severity="warning"} 1
+		ab hearsay_problem{code="map-copies-low",severity="warning"} 1`, []string{"HearsayMapCopiesLow"}},
+	{"the disk of a map is dead", `
+		c hearsay_shard_problem{map="carts",code="map-disk-failing",severity="critical"} 1
+		c hearsay_problem{code="map-disk-failing",severity="critical"} 1
+		c hearsay_problem{code="disk-failing",severity="critical"} 1`, []string{"HearsayDiskFailing c"}},
+	{"no member of a map runs", `abcde hearsay_problem{code="map-down",severity="critical"} 1`, []string{"HearsayProblem map-down"}},
 	{"backups have stopped", `abcde hearsay_problem{code="backup-overdue",severity="warning"} 1`, []string{"HearsayBackupStopped"}},
 	{"etcd is down", `abcde hearsay_problem{code="etcd-failing",severity="critical"} 1`, []string{"HearsayEtcdFailing"}},
 	{"an agent has another etcd", `abcde hearsay_problem{code="etcd-settings-differ",severity="critical"} 1`, []string{"HearsayEtcdSettingsDiffer"}},

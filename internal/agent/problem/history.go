@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/fault"
 )
 
 const (
@@ -54,7 +55,7 @@ func (h *History) Step(now time.Time, listed []api.AgentProblem, isSilent func(n
 		default:
 			grown = true
 			h.add(api.EndedProblem{
-				Node: p.Node, Code: p.Code, Severity: p.Severity, Cause: oneLine(p.Cause, endedCauseMax),
+				Node: p.Node, Code: p.Code, Severity: p.Severity, Cause: fault.OneLine(p.Cause, endedCauseMax),
 				Since: p.Since, Until: now.UTC().Truncate(time.Second),
 			})
 		}

@@ -13,6 +13,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/base/hang"
 	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/fault"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -33,8 +35,10 @@ type rig struct {
 // started returns the list of an agent that has been healthy for two days.
 func started() *rig {
 	r := &rig{now: begin}
+	for at := begin.Add(-2 * day); at.Before(begin); at = at.Add(Every) {
+		r.clock.Advance(at)
+	}
 	r.run(0, func(*Sight) {})
-	r.awake = begin.Add(-2 * day)
 	return r
 }
 
@@ -64,11 +68,25 @@ func broken(fault view.PathFault) func(*Sight) {
 
 var stuck = hang.Operation{What: "sync x", Since: begin}
 
+func inMap(m sharding.Status) func(*Sight) {
+	m.Name = "m"
+	return func(s *Sight) { s.Maps = []sharding.Status{{Name: "healthy"}, m} }
+}
+
 // faults has a fault for each code, which begins at the time begin, and a part of its cause.
 var faults = map[api.ProblemCode]struct {
 	cause string
 	fault func(*Sight)
 }{
+	api.ProblemMapFull:         {`"m" has reached its memory limit of 1.5 KiB`, inMap(sharding.Status{Full: true, Bytes: 1536, MaxBytes: 1536})},
+	api.ProblemMapNearlyFull:   {"more than 80 %", inMap(sharding.Status{Bytes: 80, MaxBytes: 100})},
+	api.ProblemMapUnavailable:  {"not running: b", inMap(sharding.Status{Unavailable: []int{1}, Stall: "x", Absent: []sharding.Absent{{Name: "b"}}})},
+	api.ProblemMapKeysLost:     {"lost", inMap(sharding.Status{LostLately: 1})},
+	api.ProblemMapCopiesLow:    {"1 of their 3", inMap(sharding.Status{FewestCopies: 1, ExpectedCopies: 2, Copies: 3})},
+	api.ProblemMapDiskFailing:  {"no space", inMap(sharding.Status{DiskProblem: "no space"})},
+	api.ProblemMapStalled:      {"does not settle: x", inMap(sharding.Status{Stall: "x"})},
+	api.ProblemMapDown:         {"missing: b, c", func(s *Sight) { s.MapsDown = []string{MapDown("m", []string{"c", "b"})} }},
+	api.ProblemMapNotHeld:      {"x; y", func(s *Sight) { s.MapsNotHeld = []string{"x", "y"} }},
 	api.ProblemAgentHung:       {"sync x hangs", func(s *Sight) { s.Busy.Agent = stuck }},
 	api.ProblemDiskHung:        {"sync x hangs", func(s *Sight) { s.Busy.Disk = stuck }},
 	api.ProblemAuditLogHung:    {"sync x hangs", func(s *Sight) { s.Busy.Audit = stuck }},
@@ -294,13 +312,13 @@ func TestProblemsOfTheLoadWaitForTheTurnOfTheAgent(t *testing.T) {
 func TestAllProblemsAtOnceFitIntoADatagram(t *testing.T) {
 	var all []api.AgentProblem
 	for _, k := range Kinds {
-		all = append(all, one(k.Code, strings.Repeat("ü", causeMax/2)))
+		all = append(all, one(k.Code, strings.Repeat("ü", fault.CauseMax/2)))
 	}
 	w := writes{broken: slices.Repeat([]Path{{self, b, view.PathNoLargePackets}}, 32)}
 	w.publish(0, all...)
 	value := w.values[0]
 	got := Decode(&view.Member{}, value)
-	if len(value) > valueMax || utf8.Valid(value) || len(got) != publishedMax || !strings.HasSuffix(got[publishedMax-1].Cause, "ü…") {
+	if len(value) > fault.ValueMax || utf8.Valid(value) || len(got) != publishedMax || !strings.HasSuffix(got[publishedMax-1].Cause, "ü…") {
 		t.Errorf("%d bytes: %+v", len(value), got)
 	}
 }

@@ -11,37 +11,19 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/fault"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
-// Key is the key of metadata under which an agent publishes its problems. An agent without any has no
-// such key. The value is the byte 0xff and a line for each problem, with the first letter of its
-// severity and the seconds since 1970:
-//
-//	disk-hung c 1798316449 sync /var/lib/hearsay/probe hangs
-//
-// A line for each broken path follows:
-//
-//	> tcp 0123456789abcdef0123456789abcdef
-//
-// The first byte is not valid UTF-8, so no release shows the value among the metadata of a node in the catalog.
-//
-// Problems are published, and not collected with a query, because an agent with a network problem is the least likely
-// to respond. Other members relay its metadata.
-const Key = "hearsay/problems"
+// Key is the key of metadata under which a node publishes its problems; see [fault.Key].
+const Key = fault.Key
 
 const (
-	mark = "\xff"
-	// valueMax bounds the value. With its key, its signature and the headers it fits into a datagram
-	// on a path that carries only 1,280 bytes, since TCP or large packets may be what is broken.
-	valueMax = 700
 	// publishedMax bounds the problems in the value, so that each has some room for its cause.
 	publishedMax = 10
 	// pathsMax bounds the broken paths in the value. More than one already shows which end is at fault.
 	pathsMax = 4
-	// rewordEvery is how often an agent publishes other causes for the same codes.
-	rewordEvery = time.Minute
 	// spreadEach is the usual time between the writes of two agents that find a problem of the load together.
 	spreadEach = 3 * time.Second
 
@@ -62,7 +44,7 @@ type Publisher struct {
 // Spread sets for how long a change waits that concerns only problems of the load. If all agents published those at
 // once, the packets would prolong the overload, or bring it back. share is the agent's own, from 0 to 1.
 func (p *Publisher) Spread(share float64, members int) {
-	p.delay = time.Duration(share * float64(min(time.Duration(members)*spreadEach, rewordEvery)))
+	p.delay = time.Duration(share * float64(min(time.Duration(members)*spreadEach, fault.RewordEvery)))
 }
 
 // Publish calls write if the other members should learn of a change. The value is nil if the key is to
@@ -76,7 +58,7 @@ func (p *Publisher) Publish(now time.Time, problems []api.AgentProblem, paths []
 	}
 	paths = paths[:min(len(paths), pathsMax)]
 	value := encode(own, paths)
-	onlyReworded := slices.Equal(codes, p.codes) && slices.Equal(paths, p.paths) && now.Sub(p.at) < rewordEvery
+	onlyReworded := slices.Equal(codes, p.codes) && slices.Equal(paths, p.paths) && now.Sub(p.at) < fault.RewordEvery
 	if onlyReworded || bytes.Equal(value, p.value) {
 		p.changed = time.Time{}
 		return nil
@@ -101,32 +83,21 @@ func differOnlyInLoad(before, after []api.ProblemCode) bool {
 	return !slices.Equal(before, after) && slices.Equal(others(before), others(after))
 }
 
-// encode shares the room among the causes. What one does not need is left to those after it.
 func encode(problems []api.AgentProblem, paths []Path) []byte {
-	if len(problems) == 0 {
-		return nil
-	}
 	var tail []byte
 	for _, p := range paths {
 		tail = fmt.Appendf(tail, "> %s %v\n", p.Fault, p.To)
 	}
-	heads, room := make([]string, len(problems)), valueMax-len(mark)-len(tail)
+	lines := make([]fault.Problem, len(problems))
 	for i, p := range problems {
-		heads[i] = fmt.Sprintf("%s %.1s %d ", p.Code, p.Severity, max(p.Since.Unix(), 0))
-		room -= len(heads[i]) + len("\n")
+		lines[i] = fault.Problem{Code: string(p.Code), Severity: p.Severity, Cause: p.Cause, Since: p.Since}
 	}
-	value := []byte(mark)
-	for i, p := range problems {
-		cause := oneLine(p.Cause, room/(len(problems)-i))
-		room -= len(cause)
-		value = append(value, heads[i]+cause+"\n"...)
-	}
-	return append(value, tail...)
+	return fault.Encode(lines, tail)
 }
 
 // linesOf returns the lines of a published value.
 func linesOf(value []byte) iter.Seq[string] {
-	text, marked := strings.CutPrefix(string(value[:min(len(value), valueMax)]), mark)
+	text, marked := strings.CutPrefix(string(value[:min(len(value), fault.ValueMax)]), fault.Mark)
 	if !marked {
 		text = ""
 	}
@@ -161,7 +132,7 @@ func Decode(of *view.Member, value []byte) (all []api.AgentProblem) {
 		seconds, _ := strconv.ParseInt(fields[3], 10, 64) // the pattern allows only numbers that fit
 		p := api.AgentProblem{
 			Node: of.Name, NodeID: of.ID.String(), Code: api.ProblemCode(fields[1]), Severity: warning,
-			Cause: oneLine(fields[4], causeMax), Since: time.Unix(seconds, 0).UTC(), Remedy: unknownRemedy,
+			Cause: fault.OneLine(fields[4], fault.CauseMax), Since: time.Unix(seconds, 0).UTC(), Remedy: unknownRemedy,
 		}
 		if fields[2] == critical[:1] {
 			p.Severity = critical
@@ -190,13 +161,13 @@ func (f OutdatedKeyFile) Encode() []byte {
 	if f.Path == "" {
 		return nil
 	}
-	return []byte(mark + oneLine(f.Path, causeMax) + "\n" + oneLine(f.Current, causeMax))
+	return []byte(fault.Mark + fault.OneLine(f.Path, fault.CauseMax) + "\n" + fault.OneLine(f.Current, fault.CauseMax))
 }
 
 // DecodeKeyFile reads the value of [KeyFileKey].
 func DecodeKeyFile(value []byte) OutdatedKeyFile {
-	path, current, _ := strings.Cut(strings.TrimPrefix(string(value), mark), "\n")
-	return OutdatedKeyFile{oneLine(path, causeMax), oneLine(current, causeMax)}
+	path, current, _ := strings.Cut(strings.TrimPrefix(string(value), fault.Mark), "\n")
+	return OutdatedKeyFile{fault.OneLine(path, fault.CauseMax), fault.OneLine(current, fault.CauseMax)}
 }
 
 func keyFileOutdated(s *Sight) finding {

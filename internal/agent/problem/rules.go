@@ -289,14 +289,6 @@ func connectionsExhausted(s *Sight) finding {
 	return foundIf(s.refusing, "the agent keeps refusing HTTP clients, because too many connections or files are open")
 }
 
-// compactionFailing leaves out a disk that is listed as failing, which says more.
-func compactionFailing(s *Sight) finding {
-	if s.DiskFailure != "" {
-		return finding{}
-	}
-	return foundFailure("the last snapshot could not be written", s.CompactionFailure)
-}
-
 // cannotStart leaves out an agent with invalid TLS or service files, which are problems of their own.
 func cannotStart(s *Sight) finding {
 	if s.TLSFailure != "" || s.FilesFailure != "" {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/base/hang"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -49,6 +50,10 @@ type Sight struct {
 	LastResort int
 
 	Etcd Etcd
+
+	Maps        []sharding.Status // of which this agent holds a share
+	MapsNotHeld []string          // for each map of its settings that it does not hold, a sentence that says why
+	MapsDown    []string          // for each map without a running member, the result of [MapDown]
 
 	// BackupDue is by when the next backup should have been written.
 	BackupDue time.Time

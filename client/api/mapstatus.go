@@ -1,0 +1,73 @@
+package api
+
+// MapStatus is the state of a sharded map, as its members report it. It has none of the map's keys.
+type MapStatus struct {
+	Name string `json:"name"`
+	// Settled is set if all running members serve, and all shards are available and where they belong. The map may still have problems.
+	Settled bool `json:"settled"`
+	// Summary says in a few words how far the map is, such as "settled" or "37 of 256 shards are moving".
+	Summary string `json:"summary"`
+	// Partial is set if a running member has not reported. The numbers below then lack its part, and are 0 if no member has.
+	Partial bool `json:"partial"`
+
+	Cache          bool    `json:"cache"`
+	Copies         int     `json:"copies"`        // that each key should have
+	FewestCopies   int     `json:"fewest_copies"` // the least number of running copies of an available shard
+	Keys           int     `json:"keys"`          // in the available shards, each counted once
+	Bytes          int64   `json:"bytes"`         // the memory for all copies
+	CallsPerSecond float64 `json:"calls_per_second"`
+
+	Shards      int `json:"shards"`
+	Moving      int `json:"moving"`      // shards that are on their way to their members
+	Unavailable int `json:"unavailable"` // shards of which no running member has a complete copy
+	Lost        int `json:"lost"`        // shards that have gone on in the last hour, although they may lack writes
+
+	Members  []MapMember  `json:"members"`  // ordered by name, then ID
+	Problems []MapProblem `json:"problems"` // the critical ones first
+}
+
+// MapMember is a member that holds a share of a map, or that the map misses.
+type MapMember struct {
+	Name string `json:"name"`
+	ID   string `json:"id"`
+	Zone string `json:"zone,omitempty"`
+	// State is "starting", "copying", "serving", "draining" or "leaving" for a member that runs. Otherwise it is "silent" if
+	// the member has not answered, "dead", or "stopped" if it has closed the map and has copies on its disk.
+	State string `json:"state"`
+	// Reported is set if the member has sent the numbers below. A member of release 0.11 sends none.
+	Reported bool `json:"reported"`
+	Full     bool `json:"full"` // it refuses writes that add data
+	Busy     bool `json:"busy"` // it serves far more calls than the others
+
+	Keys           int     `json:"keys"`  // of which it has a copy
+	Bytes          int64   `json:"bytes"` // the memory for these copies
+	MaxBytes       int64   `json:"max_bytes"`
+	DiskBytes      int64   `json:"disk_bytes"`
+	CallsPerSecond float64 `json:"calls_per_second"` // that it has served in the last few seconds
+	Owned          int     `json:"owned"`            // shards
+	Moving         int     `json:"moving"`           // shards that it waits for, or still has to hand over
+}
+
+// MapProblem is a fault that members of a map have at this moment. Unlike an [AgentProblem], it need not have lasted.
+type MapProblem struct {
+	Code     ProblemCode `json:"code"`
+	Severity string      `json:"severity"`
+	Members  []string    `json:"members"` // the names of those that have it
+	Cause    string      `json:"cause"`
+	Remedy   string      `json:"remedy"`
+}
+
+// MapLocation says which members should have a key of a map. The key need not exist.
+type MapLocation struct {
+	Shard   int       `json:"shard"`
+	Members []MapHome `json:"members"` // the owner first
+}
+
+// MapHome is a member that should have a key.
+type MapHome struct {
+	Name    string `json:"name"`
+	ID      string `json:"id"`
+	Zone    string `json:"zone,omitempty"`
+	Address string `json:"address"`
+	Owner   bool   `json:"owner"` // it serves the key's calls; the others keep copies
+}

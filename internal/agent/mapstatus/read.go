@@ -1,0 +1,222 @@
+// Package mapstatus shows operators the sharded maps of a cluster, including those that only programs hold.
+//
+// The cards in the metadata say which members have which maps. The numbers change too often for gossip, so the agent asks those
+// members when somebody wants to know (read.go), and puts their answers together (summary.go).
+package mapstatus
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
+	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/ring"
+)
+
+// patience is how long a member has for its answer, as in package reach.
+const patience = 2 * time.Second
+
+// Errors.
+var (
+	ErrUnknown  = errors.New("no member is known to hold the map")
+	ErrNoAnswer = errors.New("cannot locate the key")
+)
+
+// holder is a member with a card of a map.
+type holder struct {
+	hearsay.Member
+	card   sharding.Card
+	status *sharding.Status // nil unless it has answered
+}
+
+func (h *holder) canAnswer() bool { return h.Live() && h.card.Protocol > 0 }
+
+// holdersAmong returns those of some members that had a map open when the node last heard of them, by the name of the map.
+func holdersAmong(node *hearsay.Node, members []hearsay.Member) map[string][]holder {
+	byID := make(map[member.NodeID]*hearsay.Member, len(members))
+	for i := range members {
+		if m := &members[i]; m.State != member.Left && m.Standing != member.Replaced {
+			byID[m.ID] = m
+		}
+	}
+	all := map[string][]holder{}
+	for name, cards := range door.Inside.MapCards(node, slices.Collect(maps.Keys(byID))) {
+		for id, text := range cards {
+			h := holder{Member: *byID[id]}
+			if json.Unmarshal(text, &h.card) == nil && h.card.Epoch >= h.Epoch && h.card.Phase < sharding.Gone {
+				all[name] = append(all[name], h)
+			}
+		}
+	}
+	return all
+}
+
+// Down describes the maps of which all members are dead. down are the members that the node misses.
+func Down(node *hearsay.Node, down []hearsay.Member) (causes []string) {
+	if len(down) == 0 || len(holdersAmong(node, down)) == 0 { // which spares most agents a pass over all metadata
+		return nil
+	}
+	for name, holders := range (Reader{Node: node}).holders() {
+		if cause := downCause(name, holders); cause != "" {
+			causes = append(causes, cause)
+		}
+	}
+	slices.Sort(causes)
+	return causes
+}
+
+func downCause(name string, holders []holder) string {
+	var names []string
+	for i := range holders {
+		if holders[i].Live() {
+			return ""
+		}
+		names = append(names, holders[i].Name)
+	}
+	return problem.MapDown(name, names)
+}
+
+// Reader reads the maps of a node's cluster. Its methods show only the members whose names sees accepts.
+type Reader struct {
+	Node *hearsay.Node
+	// Opening returns the maps whose files the agent is still reading. It may be nil.
+	Opening func() []string
+}
+
+// holders also finds the maps of the node itself that have not begun, and so have no card yet.
+func (r Reader) holders() map[string][]holder {
+	all := holdersAmong(r.Node, r.Node.Members())
+	var owns []sharding.Status
+	if r.Opening != nil { // first, so that a map which opens meanwhile is not missed
+		for _, name := range r.Opening() {
+			owns = append(owns, sharding.Status{Name: name})
+		}
+	}
+	for _, own := range append(owns, door.Inside.MapStatuses(r.Node)...) {
+		others := slices.DeleteFunc(all[own.Name], func(h holder) bool { return h.Self })
+		all[own.Name] = append(others, holder{Member: r.Node.Self(), card: sharding.Card{Phase: own.Phase, Protocol: 1}, status: &own})
+	}
+	return all
+}
+
+// All returns the status of each map, ordered by name. It leaves out a map of which sees accepts no member.
+func (r Reader) All(ctx context.Context, sees func(name string) bool) []api.MapStatus {
+	all := r.holders()
+	r.ask(ctx, all)
+	out := []api.MapStatus{}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if status := summarize(name, all[name], r.Node.LookupID, sees); len(status.Members) > 0 {
+			out = append(out, status)
+		}
+	}
+	return out
+}
+
+// One returns the status of a map. The error is [ErrUnknown].
+func (r Reader) One(ctx context.Context, name string, sees func(name string) bool) (api.MapStatus, error) {
+	holders, err := r.holdersOf(name, sees)
+	if err != nil {
+		return api.MapStatus{}, err
+	}
+	r.ask(ctx, map[string][]holder{name: holders})
+	return summarize(name, holders, r.Node.LookupID, sees), nil
+}
+
+func (r Reader) holdersOf(name string, sees func(name string) bool) ([]holder, error) {
+	holders := r.holders()[name]
+	if !slices.ContainsFunc(holders, func(h holder) bool { return sees(h.Name) }) {
+		return nil, fmt.Errorf("%w %q", ErrUnknown, name)
+	}
+	return holders, nil
+}
+
+// ask sets the status of the holders that answer in time.
+func (r Reader) ask(ctx context.Context, all map[string][]holder) {
+	var asking sync.WaitGroup
+	for name, holders := range all {
+		for i := range holders {
+			h := &holders[i]
+			if h.status != nil || !h.canAnswer() {
+				continue
+			}
+			asking.Go(func() {
+				status := new(sharding.Status)
+				if r.request(ctx, h.ID, sharding.StatusTopic(name), nil, status) == nil {
+					h.status = status
+				}
+			})
+		}
+	}
+	asking.Wait()
+}
+
+func (r Reader) request(ctx context.Context, to member.NodeID, topic string, payload []byte, answer any) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	text, err := r.Node.Request(ctx, to, topic, payload)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, answer)
+}
+
+// Locate returns the members that should have a key, as one member of the map sees it. Errors: [ErrUnknown], [ErrNoAnswer].
+func (r Reader) Locate(ctx context.Context, name, key string, sees func(name string) bool) (api.MapLocation, error) {
+	holders, err := r.holdersOf(name, sees)
+	if err != nil {
+		return api.MapLocation{}, err
+	}
+	reason := "no member of the map is running"
+	if slices.ContainsFunc(holders, func(h holder) bool { return h.Live() }) {
+		reason = "its running members have release 0.11, which cannot tell"
+	}
+	holders = slices.DeleteFunc(holders, func(h holder) bool { return !h.canAnswer() })
+	if len(holders) == 0 {
+		return api.MapLocation{}, fmt.Errorf("%w: %s", ErrNoAnswer, reason)
+	}
+	at, found := r.firstLocation(ctx, name, key, holders)
+	if !found {
+		return api.MapLocation{}, fmt.Errorf("%w: no member of the map has named an owner", ErrNoAnswer)
+	}
+	out := api.MapLocation{Shard: at.Shard, Members: []api.MapHome{}}
+	for i, id := range at.Homes {
+		if m, _ := r.Node.LookupID(id); sees(m.Name) {
+			out.Members = append(out.Members, api.MapHome{Name: m.Name, ID: id.String(), Zone: m.Zone, Address: m.Addr.String(), Owner: i == 0})
+		}
+	}
+	return out, nil
+}
+
+// firstLocation asks all holders at once, so that a silent one costs no time.
+func (r Reader) firstLocation(ctx context.Context, name, key string, holders []holder) (_ sharding.Location, found bool) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	position := binary.BigEndian.AppendUint64(nil, ring.Position([]byte(key)))
+	answers := make(chan sharding.Location, len(holders))
+	for i := range holders {
+		go func() {
+			var at sharding.Location
+			if r.request(ctx, holders[i].ID, sharding.LocateTopic(name), position, &at) != nil {
+				at.Homes = nil
+			}
+			answers <- at
+		}()
+	}
+	for range holders {
+		if at := <-answers; len(at.Homes) > 0 {
+			return at, true
+		}
+	}
+	return sharding.Location{}, false
+}

@@ -1,0 +1,224 @@
+package mapstatus
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/fault"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
+	"github.com/hearsay-gossip/hearsay/member"
+)
+
+// A member is busy if it serves busyFactor times as many calls as the others on average. Below busyMin calls a second, that is chance.
+const (
+	busyFactor = 2
+	busyMin    = 100
+)
+
+// hiddenCause takes the place of a cause, which may name any member of the map.
+const hiddenCause = "the cause is hidden, because the token may not read all members of the map"
+
+var phaseNames = [...]string{
+	sharding.Waiting: "starting", sharding.Greeting: "starting", sharding.Copying: "copying", sharding.Serving: "serving",
+	sharding.Draining: "draining", sharding.Leaving: "leaving", sharding.Gone: "leaving",
+}
+
+// summarize puts the answers of a map's holders together. It does no I/O.
+func summarize(name string, holders []holder, lookup func(member.NodeID) (hearsay.Member, bool), sees func(name string) bool) api.MapStatus {
+	slices.SortFunc(holders, func(a, b holder) int { return strings.Compare(a.Name, b.Name) })
+	out := api.MapStatus{Name: name, Problems: problemsOf(name, holders)}
+	moving, unavailable := map[int]bool{}, map[int]bool{}
+	for s := range statuses(holders) {
+		for _, shard := range s.Unavailable {
+			unavailable[shard] = true
+		}
+	}
+	for i := range holders {
+		h := &holders[i]
+		m := rowOf(h)
+		out.Partial = out.Partial || (h.Live() && h.status == nil)
+		if s := h.status; s != nil {
+			add(&out, s)
+			for _, shard := range s.Unsettled {
+				if !unavailable[shard] && s.Phase >= sharding.Copying { // before that, it has no shards
+					moving[shard] = true
+					m.Moving++
+				}
+			}
+		}
+		out.Members = append(out.Members, m)
+	}
+	out.Moving, out.Unavailable = len(moving), len(unavailable)
+	markBusy(out.Members, out.CallsPerSecond)
+	out.Summary, out.Settled = judge(&out, holders)
+	out.Members = withAbsent(out.Members, holders, lookup)
+	slices.SortFunc(out.Members, func(a, b api.MapMember) int {
+		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))
+	})
+	hide(&out, sees)
+	return out
+}
+
+func statuses(holders []holder) func(yield func(*sharding.Status) bool) {
+	return func(yield func(*sharding.Status) bool) {
+		for i := range holders {
+			if s := holders[i].status; s != nil && !yield(s) {
+				return
+			}
+		}
+	}
+}
+
+func add(out *api.MapStatus, s *sharding.Status) {
+	out.Cache = s.Cache
+	out.Shards, out.Copies = max(out.Shards, s.Shards), max(out.Copies, s.Copies)
+	out.Keys += s.OwnedKeys
+	out.Bytes += s.Bytes
+	out.Lost += s.LostLately
+	out.CallsPerSecond += math.Round(s.CallsPerSecond)
+	if s.FewestCopies > 0 {
+		out.FewestCopies = min(cmp.Or(out.FewestCopies, s.FewestCopies), s.FewestCopies)
+	}
+}
+
+func (h *holder) phase() sharding.Phase {
+	if h.status != nil {
+		return min(h.status.Phase, sharding.Gone)
+	}
+	return h.card.Phase
+}
+
+// isSilent reports whether a member may run, but has given no sign of it.
+func (h *holder) isSilent() bool {
+	return h.Live() && h.status == nil && (h.canAnswer() || h.State == member.Suspect)
+}
+
+func rowOf(h *holder) api.MapMember {
+	m := api.MapMember{Name: h.Name, ID: h.ID.String(), Zone: h.Zone, State: phaseNames[h.phase()]}
+	switch s := h.status; {
+	case s != nil:
+		m.Reported, m.Full, m.Keys, m.Owned = true, s.Full, s.Keys, s.Owned
+		m.Bytes, m.MaxBytes, m.DiskBytes = s.Bytes, s.MaxBytes, s.DiskBytes
+		m.CallsPerSecond = math.Round(s.CallsPerSecond)
+	case !h.Live():
+		m.State = "dead"
+	case h.isSilent():
+		m.State = "silent"
+	}
+	return m
+}
+
+func markBusy(members []api.MapMember, total float64) {
+	others := -1
+	for _, m := range members {
+		if m.Owned > 0 {
+			others++
+		}
+	}
+	for i := range members {
+		m := &members[i]
+		m.Busy = others > 0 && m.CallsPerSecond >= busyMin && m.CallsPerSecond > busyFactor*(total-m.CallsPerSecond)/float64(others)
+	}
+}
+
+// judge says how far a map is. Its text names no member, so that any token may read it.
+func judge(out *api.MapStatus, holders []holder) (summary string, isSettled bool) {
+	var running, silent, changing, old int
+	layouts := map[uint64]bool{}
+	for i := range holders {
+		h := &holders[i]
+		if !h.Live() {
+			continue
+		}
+		running++
+		switch {
+		case h.isSilent():
+			silent++
+		case h.phase() != sharding.Serving:
+			changing++
+		case h.status == nil:
+			old++
+		default:
+			layouts[h.status.Layout] = true
+		}
+	}
+	switch {
+	case running == 0:
+		return "no member is running", false
+	case out.Unavailable > 0:
+		return fmt.Sprintf("%d of %d shards are unavailable", out.Unavailable, out.Shards), false
+	case silent > 0:
+		return fmt.Sprintf("no answer from %d of %d members", silent, running), false
+	case out.Moving > 0:
+		return fmt.Sprintf("%d of %d shards are moving", out.Moving, out.Shards), false
+	case changing > 0:
+		return "members are starting or stopping", false
+	case len(layouts) > 1:
+		return "members do not agree yet on who holds the map", false
+	case old > 0:
+		return "settled, as far as members of release 0.11 tell", true
+	}
+	return "settled", true
+}
+
+// withAbsent adds the members that the holders miss, and that have no card any more.
+func withAbsent(rows []api.MapMember, holders []holder, lookup func(member.NodeID) (hearsay.Member, bool)) []api.MapMember {
+	for s := range statuses(holders) {
+		for _, absent := range s.Absent {
+			row := api.MapMember{Name: absent.Name, ID: absent.ID.String(), Zone: absent.Zone, State: "stopped"}
+			if m, listed := lookup(absent.ID); listed && m.State == member.Dead {
+				row.State = "dead"
+			}
+			if !slices.ContainsFunc(rows, func(other api.MapMember) bool { return other.ID == row.ID }) {
+				rows = append(rows, row)
+			}
+		}
+	}
+	return rows
+}
+
+// problemsOf joins the faults that have the same cause.
+func problemsOf(name string, holders []holder) []api.MapProblem {
+	all := []api.MapProblem{}
+	note := func(code api.ProblemCode, severity, cause string, members ...string) {
+		i := slices.IndexFunc(all, func(p api.MapProblem) bool { return p.Code == code && p.Cause == cause })
+		if i < 0 {
+			i = len(all)
+			all = append(all, api.MapProblem{Code: code, Severity: severity, Members: []string{}, Cause: cause, Remedy: (&problem.Kind{Code: code}).Remedy()})
+		}
+		all[i].Members = append(all[i].Members, members...)
+	}
+	if cause := downCause(name, holders); cause != "" {
+		note(api.ProblemMapDown, api.SeverityCritical, cause)
+	}
+	for i := range holders {
+		h := &holders[i]
+		if h.status == nil {
+			continue
+		}
+		for _, p := range fault.OfMap(h.status) {
+			note(api.ProblemCode(p.Code), p.Severity, p.Cause, h.Name)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b api.MapProblem) int { return strings.Compare(a.Severity, b.Severity) }) // "critical" < "warning"
+	return all
+}
+
+// hide removes the members that a caller may not see, and all texts that could name them.
+func hide(out *api.MapStatus, sees func(name string) bool) {
+	count := len(out.Members)
+	out.Members = slices.DeleteFunc(out.Members, func(m api.MapMember) bool { return !sees(m.Name) })
+	if len(out.Members) == count {
+		return
+	}
+	for i := range out.Problems {
+		p := &out.Problems[i]
+		p.Cause, p.Members = hiddenCause, slices.DeleteFunc(p.Members, func(name string) bool { return !sees(name) })
+	}
+}
