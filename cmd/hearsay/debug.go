@@ -75,6 +75,7 @@ func (c *debugCmd) collect(ctx context.Context, cl *client.Client, b *bundle) {
 	b.json("members.json")(members, err)
 	b.json("stats.json")(cl.Stats(ctx))
 	b.json("lag.json")(cl.Lag(ctx))
+	b.json("maps.json")(cl.MapStatuses(ctx))
 	b.json("reach.json")(cl.Reachability(ctx))
 	explained := 0
 	for _, doubted := range []bool{true, false} {

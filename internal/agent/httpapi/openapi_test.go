@@ -63,6 +63,9 @@ func TestTheDocumentDescribesTheHandlers(t *testing.T) {
 		for name, value := range names {
 			path = strings.ReplaceAll(path, name, value)
 		}
+		if strings.HasSuffix(path, "/locate") {
+			path += "?key=k"
+		}
 		got := consul(t, "GET", addr, path, "")
 		answer := reflect.New(reflect.TypeOf(e.answer))
 		d := json.NewDecoder(bytes.NewReader([]byte(got.text)))

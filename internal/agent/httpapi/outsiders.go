@@ -33,6 +33,8 @@ var publicPaths = []string{
 	"/metrics", "/v1/agent/metrics", "/v1/agent/self", "/v1/agent/version", api.Prefix + "openapi.json",
 	api.Prefix + "self", api.Prefix + "problems", api.Prefix + "stats", api.Prefix + "lag", livePath,
 	api.Prefix + "explain/", api.Prefix + "rtt/", api.Prefix + "reach",
+	// The status of maps, and not their keys.
+	api.Prefix + "maps", api.Prefix + "maps/{name}", api.Prefix + "maps/{name}/locate",
 	// These need a rule in any mode. If rules are off they only say so, which is how clients find that out.
 	api.ACLPath,
 }

@@ -55,6 +55,7 @@ var demands = []demand{
 	{"node read self, service_prefix read ", "", []string{"GET hearsay/meta/hearsay%2Fservices%2F1"}},
 	{"node read self, node read other", "", []string{"GET hearsay/rtt/self/other"}},
 	{"node_prefix read ", "", []string{"GET hearsay/reach"}},
+	{"node read self", `:"self"`, []string{"GET hearsay/maps", "GET hearsay/maps/web", "GET hearsay/maps/web/locate?key=k"}},
 	{"node write self", "", []string{
 		`PUT hearsay/meta/k {"value": "v"}`, "DELETE hearsay/meta/k", "PUT hearsay/meta/", "DELETE hearsay/meta/", "PUT agent/maintenance?enable=false",
 		`PUT agent/check/register {"Name": "disk", "TTL": "1h"}`, "PUT agent/check/pass/disk", "PUT agent/check/deregister/disk",
@@ -160,6 +161,7 @@ func TestEachEndpointAsksForItsPermission(t *testing.T) {
 	testsize.Medium(t)
 	a := ruledAgent(t, "self", tokens.Enforce, func(c *Config) {
 		c.Pprof, c.Demo, c.Node = true, http.NotFoundHandler(), talkative{c.Node}
+		c.MapStatus = mapOfSelf{}
 	})
 	a.must("PUT", "/v1/kv/color", "red")
 	a.must("PUT", "/v1/agent/service/register", `{"Name": "web", "ID": "web-1", "Check": {"TTL": "1h", "Status": "passing"}}`)

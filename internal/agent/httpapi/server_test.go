@@ -242,7 +242,7 @@ func (f *fake) DeleteMeta(_ context.Context, key string) (api.WriteReport, error
 func start(t testing.TB, f *fake, set func(*Config)) (*Server, string) {
 	t.Helper()
 	cfg := Config{
-		Node: f, Agent: f, Logger: discard, Hosts: []string{"Web-1.Example.org"},
+		Node: f, Agent: f, MapStatus: mapOfSelf{}, Logger: discard, Hosts: []string{"Web-1.Example.org"},
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "metrics\n") }), //nolint:errcheck // the reader's view counts
 	}
 	cfg.LastMetaOf = func(owner member.NodeID) map[string][]byte {
