@@ -91,7 +91,7 @@ func (h *Host) isPlaced(v *view) bool {
 // enter moves the member on to a phase, unless it is there or further already. amend, unless it is nil, changes the card with it.
 func (h *Host) enter(next place.Phase, amend func(*place.Card)) {
 	hasEntered := h.roster.Amend(func(self *place.Card) bool {
-		isOver := h.ctx.Err() != nil || (next > place.Greeting && h.roster.View().Rival != nil)
+		isOver := h.ctx.Err() != nil || (next.WillServe() && h.roster.View().Rival != nil)
 		if next <= self.Phase || (isOver && next != place.Gone) {
 			return false
 		}

@@ -67,7 +67,7 @@ func (h *Host) yieldToRival() {
 		rival = v.Rival
 		return rival != nil
 	})
-	if rival != nil && h.ctx.Err() == nil {
+	if rival != nil && h.ctx.Err() == nil && !h.closing.Load() { // a hand-over goes on among this member's kind
 		h.refuse(h.takenBy(h.nameOf(rival.ID)))
 	}
 }

@@ -2,6 +2,7 @@ package place
 
 import (
 	"cmp"
+	"math"
 
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -87,12 +88,15 @@ func (c Card) Compare(other Card) int {
 		cmp.Compare(c.Phase, other.Phase), cmp.Compare(c.Revision, other.Revision))
 }
 
-// Precedes reports whether a member had the map before another. Clocks decide only if both or neither have begun to take data.
+// Precedes reports whether a member had the map before another. Clocks decide only if both or neither take data. A member that is
+// leaving may never have got that far, and one of release 0.11 does not say when it began.
 func (c Card) Precedes(other Card) bool {
-	if hasBegun := c.Phase >= Copying; hasBegun != (other.Phase >= Copying) {
-		return hasBegun
+	takesData := Between(Copying, Draining)
+	if takesData(c.Phase) != takesData(other.Phase) {
+		return takesData(c.Phase)
 	}
-	return cmp.Or(cmp.Compare(c.Since, other.Since), cmp.Compare(c.Run, other.Run)) < 0
+	since := func(c Card) int64 { return cmp.Or(c.Since, math.MaxInt64) }
+	return cmp.Or(cmp.Compare(since(c), since(other)), cmp.Compare(c.Run, other.Run)) < 0
 }
 
 // Holder returns the number by which a copy on a disk refers to the member. That of a member without a disk ends with its run.

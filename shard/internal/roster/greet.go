@@ -2,7 +2,6 @@ package roster
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"time"
 
@@ -18,9 +17,6 @@ const (
 	strangerTimeout = 5 * time.Second
 	strangersAtOnce = 64
 )
-
-// errOfAgents keeps a program of release 0.11, which cannot tell an agent from its own kind, from getting past its greetings.
-var errOfAgents = errors.New("agents hold this map, so give the program's map another name")
 
 // Peer is another member, for as long as it is reachable without a break.
 type Peer struct {
@@ -118,9 +114,6 @@ func (r *Roster) AnswerGreetings() {
 	greeting.Handle(r.Endpoint, func(_ context.Context, from place.Card, theirs reunion) ([]place.Card, error) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.self.Agent && from.Protocol == 0 {
-			return nil, errOfAgents
-		}
 		if p := r.peers[from.Run]; p != nil && theirs != 0 && theirs != p.theirs {
 			p.theirs = theirs
 			p.Reunite()
