@@ -31,7 +31,6 @@ type openMap interface {
 
 // openMaps are the maps of a node.
 type openMaps struct {
-	dataDir     string
 	forgetAfter time.Duration
 
 	mu        sync.Mutex
@@ -40,7 +39,7 @@ type openMaps struct {
 }
 
 func (m *openMaps) configure(cfg *Config) {
-	m.dataDir, m.forgetAfter = cfg.DataDir, cmp.Or(cfg.Timing.ForgetDeadAfter, cfg.Timing.DeadRetention)
+	m.forgetAfter = cmp.Or(cfg.Timing.ForgetDeadAfter, cfg.Timing.DeadRetention)
 }
 
 func (m *openMaps) list() []openMap {
@@ -100,7 +99,7 @@ func (inside) ShardSite(n *Node) sharding.Site {
 		Started: time.Now().Add(-time.Duration(driverOf(n).Now())), IsRetired: n.isRetired, IsBootstrapped: n.bootstrapped.Load,
 	}
 	if n.disk != nil {
-		site.DataDir, site.Lineage = n.shards.dataDir, n.disk.dir.State.Lineage()
+		site.DataDir, site.Lineage = n.disk.dir.Path(), n.disk.dir.State.Lineage()
 	}
 	return site
 }

@@ -125,6 +125,9 @@ func openDir(cfg Config, aside string) (d *Dir, err error) {
 	return d, nil
 }
 
+// Path returns the name of the directory.
+func (d *Dir) Path() string { return d.cfg.Dir }
+
 // TakeFacts returns the shared facts with which the node starts: the saved ones, unless others are
 // given. The saved ones can be read once, so that the node's configuration does not keep them in memory.
 func (d *Dir) TakeFacts(instead iter.Seq[[]byte]) iter.Seq[[]byte] {
