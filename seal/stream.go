@@ -145,7 +145,8 @@ func (s *Streams) SetRing(ring *Ring) error {
 // from the last handshake that failed for that reason. The result is false if none has failed since
 // the ring was set.
 func (s *Streams) Lacked() (KeyID, bool) {
-	if r := s.lacked.Load(); r != nil {
+	// A handshake that began with an earlier ring may have failed after another one had brought the key.
+	if r := s.lacked.Load(); r != nil && s.ring.Load().find(r.key) == nil {
 		return r.key, true
 	}
 	return KeyID{}, false
