@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -245,8 +246,10 @@ func TestOrderedMessagesKeepTheirOrderUnderLoss(t *testing.T) {
 }
 
 // Commands that are sent in a loop are one batch for the driver, and their messages share
-// packets.
+// packets. The driver yields to the sender, and does not wait for it. With a second thread, the size of a batch would
+// therefore depend on when the operating system runs that thread.
 func TestABurstSharesDatagrams(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t)
 		nodes := v.cluster(4)
