@@ -1,7 +1,9 @@
 package shard_test
 
 import (
+	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"runtime"
@@ -10,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -20,9 +23,10 @@ import (
 
 var benchValue = strings.Repeat("x", 100)
 
-const benchKeys = 10_000
+var benchKeys = flag.Int("bench-keys", 10_000, "how many keys the map of a benchmark has")
 
-func benchMaps(b *testing.B) (maps []*shard.Map[string]) {
+func benchMaps(b *testing.B, opts shard.Options[string]) (maps []*shard.Map[string]) {
+	opts.Merge = shard.Later[string]
 	var seeds []string
 	for i := range 3 {
 		cfg := hearsay.LAN()
@@ -33,7 +37,7 @@ func benchMaps(b *testing.B) (maps []*shard.Map[string]) {
 			b.Fatal(err)
 		}
 		b.Cleanup(func() { _ = node.Close() })
-		m, err := shard.Open(b.Context(), node, "m", shard.Options[string]{Merge: shard.Later[string]})
+		m, err := shard.Open(b.Context(), node, "m", opts)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -67,39 +71,87 @@ func fillMaps(b *testing.B, maps []*shard.Map[string], keys int) {
 	spread(b, maps, 64, keys, func(m *shard.Map[string], i int) error { return m.Put(b.Context(), strconv.Itoa(i), benchValue) })
 }
 
-func benchCall(b *testing.B, call func(m *shard.Map[string], key string) error) {
-	maps := benchMaps(b)
-	fillMaps(b, maps, benchKeys)
+type benchCall func(ctx context.Context, m *shard.Map[string], key string) error
+
+func timeCall(b *testing.B, name string, maps []*shard.Map[string], call benchCall) {
 	for _, callers := range []int{1, 64} {
-		b.Run(fmt.Sprint("callers=", callers), func(b *testing.B) {
+		b.Run(fmt.Sprint(name, "/callers=", callers), func(b *testing.B) {
 			b.ReportAllocs()
-			spread(b, maps, callers, b.N, func(m *shard.Map[string], i int) error { return call(m, strconv.Itoa(i%benchKeys)) })
+			spread(b, maps, callers, b.N, func(m *shard.Map[string], i int) error { return call(b.Context(), m, strconv.Itoa(i*31%*benchKeys)) })
 			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "calls/s")
 		})
 	}
 }
 
-func BenchmarkPut(b *testing.B) {
-	benchCall(b, func(m *shard.Map[string], key string) error { return m.Put(b.Context(), key, benchValue) })
+func benchGet(ctx context.Context, m *shard.Map[string], key string) error {
+	_, _, err := m.Get(ctx, key)
+	return err
 }
 
-func BenchmarkGet(b *testing.B) {
-	benchCall(b, func(m *shard.Map[string], key string) error {
-		_, _, err := m.Get(b.Context(), key)
+func BenchmarkCalls(b *testing.B) {
+	maps := benchMaps(b, shard.Options[string]{})
+	fillMaps(b, maps, *benchKeys)
+	touch := map[*shard.Map[string]]shard.Op[int, int]{}
+	for _, m := range maps {
+		touch[m] = m.Op("touch", func(e *shard.Edit[string], n int) (int, error) {
+			e.Set(e.Value)
+			return n, nil
+		})
+	}
+	timeCall(b, "Put", maps, func(ctx context.Context, m *shard.Map[string], key string) error { return m.Put(ctx, key, benchValue) })
+	timeCall(b, "TTL", maps, func(ctx context.Context, m *shard.Map[string], key string) error {
+		return m.On(shard.Terms{TTL: time.Hour}).Put(ctx, key, benchValue)
+	})
+	timeCall(b, "Get", maps, benchGet)
+	timeCall(b, "Update", maps, func(ctx context.Context, m *shard.Map[string], key string) error {
+		_, err := m.Update(ctx, key, func(value string, _ bool) (string, error) { return value, nil })
 		return err
+	})
+	timeCall(b, "Op", maps, func(ctx context.Context, m *shard.Map[string], key string) error {
+		_, err := touch[m].Call(ctx, key, 1)
+		return err
+	})
+	timeCall(b, "Watch", maps, func(ctx context.Context, m *shard.Map[string], key string) error {
+		for _, err := range m.Watch(ctx, key) { // until the first entry
+			return err
+		}
+		return nil
+	})
+	timeCall(b, "GetAllOf100", maps, func(ctx context.Context, m *shard.Map[string], key string) error {
+		keys := make([]string, 100)
+		for i := range keys {
+			keys[i] = fmt.Sprint(i, key[:min(len(key), 2)])
+		}
+		_, err := m.GetAll(ctx, keys)
+		return err
+	})
+	timeCall(b, "Len", maps, func(ctx context.Context, m *shard.Map[string], _ string) error {
+		_, err := m.Len(ctx)
+		return err
+	})
+	timeCall(b, "All", maps, func(ctx context.Context, m *shard.Map[string], _ string) error {
+		for _, err := range m.All(ctx, "") {
+			if err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 
-func BenchmarkUpdate(b *testing.B) {
-	benchCall(b, func(m *shard.Map[string], key string) error {
-		_, err := m.Update(b.Context(), key, func(value string, _ bool) (string, error) { return value, nil })
-		return err
+// BenchmarkLoad reads a cache that is too small for its keys, so that most reads load one key and evict another.
+func BenchmarkLoad(b *testing.B) {
+	maps := benchMaps(b, shard.Options[string]{
+		Cache: true, MaxBytes: int64(*benchKeys) * 20,
+		Load: func(context.Context, string) (string, bool, error) { return benchValue, true, nil },
 	})
+	fillMaps(b, maps, *benchKeys/4)
+	timeCall(b, "Get", maps, benchGet)
 }
 
 // BenchmarkLargeValues writes a value and reads it at another member, with 16 callers.
 func BenchmarkLargeValues(b *testing.B) {
-	maps := benchMaps(b)
+	maps := benchMaps(b, shard.Options[string]{})
 	for _, size := range []int{5_000, 50_000} {
 		b.Run(strconv.Itoa(size), func(b *testing.B) {
 			b.ReportAllocs()
@@ -117,7 +169,7 @@ func BenchmarkLargeValues(b *testing.B) {
 // BenchmarkMemory reports the heap for one copy of a key, and what Stats counts for it.
 func BenchmarkMemory(b *testing.B) {
 	const keys = 100_000
-	maps := benchMaps(b)
+	maps := benchMaps(b, shard.Options[string]{})
 	before := heapInUse()
 	for b.Loop() {
 		fillMaps(b, maps, keys)
