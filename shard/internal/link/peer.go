@@ -130,7 +130,7 @@ func (p *Peer) Feed(s Source) {
 // Wake says that the source has something to send. It may be called under any lock.
 func (p *Peer) Wake() {
 	if s := p.session.Load(); s != nil {
-		s.wakeWriter()
+		s.wakeWriter(&s.hasChanges)
 	} else {
 		pace.Wake(p.due)
 	}
@@ -213,7 +213,7 @@ func (p *Peer) nextSession(pause time.Duration) *session {
 func (p *Peer) use(s *session) {
 	s.peer.Store(p)
 	p.session.Store(s)
-	s.wakeWriter()
+	s.wakeWriter(&s.hasChanges)
 	select {
 	case <-s.ended:
 	case <-p.ctx.Done():

@@ -37,6 +37,8 @@ const (
 	// valuesMax is how many bytes of responses may wait for the connection before reads are turned away. Callers that give up and
 	// ask again would otherwise fill this member's memory, and make all responses late.
 	valuesMax = 4 << 20
+	// smallWrite is the size of a write that is not expected to wait for the connection.
+	smallWrite = 4 << 10
 	// readBuffer takes the records of TLS that one system call returns.
 	readBuffer = 64 << 10
 	// A session that waits for answers sends a ping after pingAfter without a byte from the peer, and ends after silenceMax.
@@ -49,6 +51,9 @@ const (
 //
 // Its reader executes each frame itself, and never waits for the connection, so two members cannot block each other. Its writer sends
 // all that has gathered since its last write, so the writes grow with the load.
+//
+// Waking the writer takes a good part of a round trip. So while a member waits for nothing else on a session, a caller or the reader
+// writes a few small frames itself; see [session.writeIfIdle].
 type session struct {
 	endpoint *Endpoint
 	conn     net.Conn
@@ -57,8 +62,12 @@ type session struct {
 	wake     chan struct{}
 	ended    chan struct{} // closed when all that was in flight has been answered
 	heard    atomic.Bool   // bytes have arrived since the last check
-	// corked is set while the reader has further frames in its buffer. It wakes the writer when it has executed them all.
-	corked, isWakeDue atomic.Bool
+	// corked is set while the reader has further frames in its buffer. When it has executed them all, it sees to the changes
+	// and the frames that are due.
+	corked, hasChanges, hasFrames atomic.Bool
+
+	writing  chan struct{} // a lock for the order of the writes
+	wasLarge bool          // of the last write; guarded by writing
 
 	mu       sync.Mutex
 	closed   bool
@@ -83,6 +92,7 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 func newSession(e *Endpoint, conn net.Conn, from uint64) *session {
 	return &session{
 		endpoint: e, conn: conn, from: from, wake: make(chan struct{}, 1), ended: make(chan struct{}), calls: map[uint64]openCall{},
+		writing: make(chan struct{}, 1),
 	}
 }
 
@@ -123,9 +133,10 @@ func (s *session) close() {
 	_ = s.conn.Close() // the session ends either way
 }
 
-func (s *session) wakeWriter() {
-	s.isWakeDue.Store(true)
-	if !s.corked.Load() && s.isWakeDue.Swap(false) {
+// wakeWriter wakes the writer for some kind of work, or leaves that to the reader.
+func (s *session) wakeWriter(due *atomic.Bool) {
+	due.Store(true)
+	if !s.corked.Load() && due.Swap(false) {
 		pace.Wake(s.wake)
 	}
 }
@@ -140,8 +151,14 @@ func endFrame(b []byte, start int) []byte {
 	return b
 }
 
-// enqueue adds a frame to the next write. The caller holds mu.
+// enqueue adds a frame to the next write, and has that made. The caller holds mu.
 func (s *session) enqueue(kind byte, content func([]byte) []byte) {
+	s.add(kind, content)
+	s.wakeWriter(&s.hasFrames)
+}
+
+// add adds a frame to the next write. The caller holds mu.
+func (s *session) add(kind byte, content func([]byte) []byte) {
 	if s.closed {
 		return
 	}
@@ -151,7 +168,6 @@ func (s *session) enqueue(kind byte, content func([]byte) []byte) {
 	}
 	b, start := beginFrame(*s.queue, kind)
 	*s.queue = endFrame(content(b), start)
-	s.wakeWriter()
 }
 
 func (s *session) send(kind byte, content func([]byte) []byte) {
@@ -169,12 +185,17 @@ func (s *session) call(q *message.Request, reply message.Reply) bool {
 	if isOpen && !isBackedUp {
 		s.lastCall++
 		s.calls[s.lastCall] = openCall{reply, s.checks}
-		s.enqueue(frameCall, func(b []byte) []byte { return q.AppendTo(field.AppendNumbers(b, s.lastCall), true) })
+		s.add(frameCall, func(b []byte) []byte { return q.AppendTo(field.AppendNumbers(b, s.lastCall), true) })
 		s.watch()
 	}
+	isOnly := len(s.calls) == 1
 	s.mu.Unlock()
-	if isOpen && isBackedUp {
+	switch {
+	case !isOpen:
+	case isBackedUp:
 		reply(message.Response{Status: message.Moved})
+	case !isOnly || !s.writeIfIdle(1):
+		s.wakeWriter(&s.hasFrames)
 	}
 	return isOpen
 }
@@ -228,18 +249,48 @@ func (s *session) write() {
 		} else {
 			<-s.wake
 		}
+		s.writing <- struct{}{}
 		b, isOpen := s.gather()
-		if !isOpen {
+		isBusy = len(*b) > 0
+		if !isOpen || s.finishWrite(b) != nil {
 			return
 		}
-		isBusy = len(*b) > 0
-		if isBusy {
-			if _, err := s.conn.Write(*b); err != nil {
-				return
-			}
-		}
-		buffers.Put(b)
 	}
+}
+
+// finishWrite writes some frames, and ends the caller's turn to write.
+func (s *session) finishWrite(b *[]byte) (err error) {
+	if len(*b) > 0 {
+		s.wasLarge = len(*b) > smallWrite
+		_, err = s.conn.Write(*b)
+	}
+	buffers.Put(b)
+	<-s.writing
+	return err
+}
+
+// writeIfIdle writes the queue, if that is small and at most some calls are in flight. It reports whether it has.
+//
+// The reader passes 0. The peer's reader then has nothing to answer, and so cannot be waiting for this one in turn.
+func (s *session) writeIfIdle(calls int) bool {
+	select {
+	case s.writing <- struct{}{}:
+	default:
+		return false
+	}
+	s.mu.Lock()
+	b := s.queue
+	isIdle := !s.wasLarge && len(s.calls) <= calls && len(s.batches) == 0 && b != nil && len(*b) <= smallWrite
+	if isIdle {
+		s.queue, s.values = nil, 0
+	}
+	s.mu.Unlock()
+	if !isIdle {
+		<-s.writing
+	} else if s.finishWrite(b) != nil {
+		s.close()
+	}
+	return isIdle
 }
 
 // gather returns the queued frames, and a batch of the changes that are due.
@@ -276,7 +327,8 @@ func (s *session) gather() (b *[]byte, isOpen bool) {
 // Read is the reader's source. It runs only when the reader has no whole frame left.
 func (s *session) Read(b []byte) (int, error) {
 	s.corked.Store(false)
-	if s.isWakeDue.Swap(false) {
+	hasChanges, hasFrames := s.hasChanges.Swap(false), s.hasFrames.Swap(false)
+	if hasChanges || (hasFrames && !s.writeIfIdle(0)) {
 		pace.Wake(s.wake)
 	}
 	n, err := s.conn.Read(b)
