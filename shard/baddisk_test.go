@@ -1,6 +1,7 @@
 package shard_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
-// The tests in this file let a disk fail before the members change, so that it cannot save who goes on.
+// The tests in this file combine a bad disk with a change of members.
 
 func TestFollowersNameThoseWhoGoOnWithAnOwnerWhoseDiskIsFull(t *testing.T) {
 	testsize.Medium(t)
@@ -75,5 +76,26 @@ func TestRestartBesideAFullDiskStopsNoWrites(t *testing.T) {
 		f.start(0, 1)
 		time.Sleep(loneStart)
 		f.expectUnavailable(0, "k", 2)
+	})
+}
+
+func TestStartOnASlowDiskRewritesOnlyTheDifferences(t *testing.T) {
+	withDisks(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		const keys, size = 100, 10_000
+		f.fill(keys, strings.Repeat("v", size))
+		time.Sleep(time.Second)
+		f.stop(0)
+		f.put(1, "new", "v")
+		before := f.disk(0).bytesWritten()
+		f.SetLatency(100*time.Millisecond, 0) // so that the disk counts as slow before the differences arrive
+		f.start(0)
+		f.disk(0).hang()
+		time.Sleep(10 * time.Second)
+		f.disk(0).mend()
+		time.Sleep(10 * time.Second)
+		f.settle()
+		if more := f.disk(0).bytesWritten() - before; more > keys*size/10 {
+			t.Errorf("a start has written %d bytes, for %d bytes of values", more, keys*size)
+		}
 	})
 }

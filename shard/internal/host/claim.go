@@ -184,7 +184,7 @@ func (r *round) collect(i int) {
 	}
 	s.locked(func() { r.takeOver(s, i) })
 	r.host.changed.Notify()
-	r.host.disk.flush(r.host.ctx) // so that copies do not arrive faster than the disk takes them
+	r.host.disk.flush(r.host.ctx, place.Slow) // so that copies do not arrive faster than the disk takes them
 }
 
 // onClaims grants the claims of a member that should own the shards by this member's layout, too. Rivals with different layouts
@@ -213,7 +213,7 @@ func (h *Host) onClaims(ctx context.Context, from place.Card, claims []message.C
 		})
 	}
 	if hasNoted {
-		h.disk.flush(ctx)
+		h.disk.flush(ctx, place.Slow)
 	}
 	return answer, nil
 }

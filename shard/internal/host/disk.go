@@ -116,9 +116,9 @@ func (d *disk) setHolders(all holders.List) {
 	}
 }
 
-func (d *disk) flush(ctx context.Context) {
+func (d *disk) flush(ctx context.Context, limit place.Health) {
 	if d != nil {
-		d.Flush(ctx)
+		d.Flush(ctx, limit)
 	}
 }
 

@@ -106,7 +106,7 @@ func (h *Host) onCopy(ctx context.Context, from place.Card, o message.Offer) (an
 	o.Seen = maps.Clone(state.Seen)
 	s.locked(func() { answer = message.Copied{Verdict: s.follow(from, o, state), Seen: o.Seen} })
 	h.changed.Notify()
-	h.disk.flush(ctx) // so that copies do not arrive faster than the disk takes them
+	h.disk.flush(ctx, place.Failed) // so that copies do not arrive faster than the disk takes them
 	return answer, nil
 }
 

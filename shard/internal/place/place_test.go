@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/member"
@@ -42,6 +43,23 @@ func TestNoMemberHoldsMoreThanTwiceTheMeanShare(t *testing.T) {
 			if n*len(zones) > 2*3*256 {
 				t.Errorf("%s: member %d holds %d shards", zones, run, n)
 			}
+		}
+	}
+}
+
+func TestNobodyStandsInWhileSeveralDisksAreSlow(t *testing.T) {
+	for _, c := range []struct {
+		first, second Health
+		standsIn      bool
+	}{{Slow, Working, false}, {Slow, Failed, true}, {Failed, Failed, true}, {Slow, Slow, false}} {
+		l, _ := layoutOf("aaaaaa")
+		for run, card := range l.Cards {
+			card.Disk, card.Health = run, map[uint64]Health{1: c.first, 2: c.second}[run]
+			l.Cards[run] = card
+		}
+		got := slices.ContainsFunc(l.With(l.Members).Homes, func(homes []Home) bool { return len(homes) > 3 })
+		if got != c.standsIn {
+			t.Errorf("%+v: got %t", c, got)
 		}
 	}
 }

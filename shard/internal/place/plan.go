@@ -70,14 +70,30 @@ func (l *Layout) plan(counts func(Phase) bool, resting []Resting) [][]Home {
 		preferred = l.preferences(byID)
 	}
 	limit := shareLimit(len(l.Homes), l.copies, len(byID))
+	worst := l.worstThatWorks()
 	plan := make([][]Home, len(l.Homes))
 	for shard, regular := range assign(preferred, min(l.copies, len(byID)), limit) {
 		candidates := slices.DeleteFunc(slices.Concat(preferred[shard], running[shard]), func(s *seat) bool { return !s.runs() })
-		for _, s := range standIn(regular, candidates, l.copies, limit) {
+		for _, s := range standIn(regular, candidates, l.copies, limit, worst) {
 			plan[shard] = append(plan[shard], Home{Run: s.Run, StandsIn: !slices.Contains(regular, s)})
 		}
 	}
 	return plan
+}
+
+// worstThatWorks returns the worst health of a disk for which no other stands in. If several disks are slow at once, the
+// cause is a load or a device that they share, and further copies would only add to it.
+func (l *Layout) worstThatWorks() Health {
+	slow := 0
+	for _, c := range l.Cards {
+		if c.Health == Slow {
+			slow++
+		}
+	}
+	if slow > 1 {
+		return Slow
+	}
+	return Working
 }
 
 // preferences returns for each shard the members in the order of the ring: the first of each zone, and then the others.
@@ -127,7 +143,7 @@ func assign(preferred []seats, copies, limit int) []seats {
 
 // standIn returns the running members of a shard, with the owner first. If members rest or have bad disks, it adds candidates until
 // two members run, in two zones, and with two working disks, provided that the regular members would have offered that.
-func standIn(regular, candidates seats, copies, limit int) seats {
+func standIn(regular, candidates seats, copies, limit int, worst Health) seats {
 	homes := seats{candidates[0]}
 	for _, s := range regular {
 		if s.runs() && s != homes[0] {
@@ -142,7 +158,7 @@ func standIn(regular, candidates seats, copies, limit int) seats {
 	if len(homes) < min(copies, 2) {
 		homes.take(candidates, anybody)
 	}
-	works := func(s *seat) bool { return s.Disk != 0 && s.Health == Working }
+	works := func(s *seat) bool { return s.Disk != 0 && s.Health <= worst }
 	disks := min(2, homes.count(func(s *seat) bool { return s.Disk != 0 }))
 	for homes.count(works) < disks && homes.take(candidates, works) {
 	}

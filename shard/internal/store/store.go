@@ -40,8 +40,9 @@ import (
 )
 
 const (
-	// queueMax is how many bytes of changes wait for a disk at most.
-	queueMax = 64 << 20
+	// queueMax is how many bytes of changes wait for a disk at most, unless one in queueShare of the member's bytes is more. Giving
+	// the queue up costs a write of all data, which a disk that is merely slow can least afford.
+	queueMax, queueShare = 64 << 20, 4
 	// A disk is slow if one write takes slowAfter, and has failed if that takes hungAfter.
 	slowAfter = time.Second
 	hungAfter = 20 * time.Second
@@ -198,12 +199,16 @@ func (s *Store) add(e entry) (ticket uint64) {
 		s.queueBytes += e.change.Size()
 	}
 	ticket = s.push(e)
-	// A state would keep the copy that it replaces in memory, for as long as a bad disk stays bad.
-	if s.queueBytes > queueMax || (e.copy != nil && e.copy.to != nil && s.health() != place.Working) {
-		s.dropQueue()
+	switch {
+	case s.queueBytes > queueMax && s.queueBytes > s.member.Bytes()/queueShare:
+		s.drop(func(e entry) bool { return e.copy == nil })
+	case e.isState() && s.health() == place.Failed: // it would keep the copy that it replaces in memory until the disk is mended
+		s.drop(entry.isState)
 	}
 	return ticket
 }
+
+func (e entry) isState() bool { return e.copy != nil && e.copy.to != nil }
 
 // push adds an entry to the queue. The caller holds mu.
 func (s *Store) push(e entry) (ticket uint64) {
@@ -212,15 +217,25 @@ func (s *Store) push(e entry) (ticket uint64) {
 	return s.ticket.Add(1)
 }
 
-// dropQueue gives up the entries of shards that wait. The caller holds mu.
-func (s *Store) dropQueue() {
+// drop gives up all entries of the shards for which an entry of some kind waits. The caller holds mu.
+func (s *Store) drop(is func(entry) bool) {
 	for _, e := range s.queue {
-		if e.header == nil && !s.outdated[e.shard] {
+		if e.header == nil && is(e) && !s.outdated[e.shard] {
 			s.outdated[e.shard] = true
 			s.anyOutdated++
 		}
 	}
-	s.queue, s.queueBytes = []entry{{header: new(s.header)}}, 0
+	kept := []entry{{header: new(s.header)}}
+	s.queueBytes = 0
+	for _, e := range s.queue {
+		if e.header != nil || s.outdated[e.shard] {
+			continue
+		}
+		if kept = append(kept, e); e.copy == nil {
+			s.queueBytes += e.change.Size()
+		}
+	}
+	s.queue = kept
 }
 
 // Ticket returns the last ticket.
@@ -263,14 +278,15 @@ func (s *Store) health() place.Health {
 	return place.Working
 }
 
-// Flush waits until all that the store has got is on the disk. It gives up when ctx ends, or the disk turns out not to work.
-func (s *Store) Flush(ctx context.Context) {
+// Flush waits until all that the store has got is on the disk. It gives up after a second, when ctx ends, or when the
+// disk's health is as bad as some limit.
+func (s *Store) Flush(ctx context.Context, limit place.Health) {
 	ticket := s.Ticket()
 	ctx, cancel := context.WithTimeout(ctx, slowAfter)
 	defer cancel()
 	s.changed.Await(ctx, s.closed, func() bool {
 		health, _ := s.Health()
-		return s.Saved() >= ticket || health != place.Working
+		return s.Saved() >= ticket || health >= limit
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
@@ -139,7 +140,7 @@ func TestCompactionFreesSpaceAndLosesNothing(t *testing.T) {
 		o, _ := start(t, dir)
 		for n := range 600 {
 			if o.put(n%2, fmt.Sprint(n%6), fmt.Sprint(n, strings.Repeat(" ", 100_000))); n%20 == 0 {
-				o.Flush(t.Context())
+				o.Flush(t.Context(), place.Slow)
 			}
 		}
 		synctest.Wait()
