@@ -3,6 +3,7 @@ package shard_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -16,18 +17,18 @@ func TestFollowersNameThoseWhoGoOnWithAnOwnerWhoseDiskIsFull(t *testing.T) {
 	testsize.Medium(t)
 	withDisks(t, 5, shard.Options[string]{}, func(t *testing.T, f *fleet) {
 		f.put(0, "k", "old")
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		homes := f.homes("k")
 		owner, rest := homes[0], f.others(homes...)
 		f.disk(owner).fill()
 		f.stop(homes[1:]...)
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		f.remove(rest[0], "k")
 		_ = f.Stop(owner) // it reports its disk
 		f.stop(rest...)
 		f.disk(owner).mend()
 		f.start(homes...)
-		time.Sleep(loneStart)
+		synctest.Sleep(loneStart)
 		f.expectUnavailable(owner, "k")
 		f.start(rest...)
 		f.settle()
@@ -43,12 +44,12 @@ func TestWritesFailUntilTheFirstMembersDiskKnowsOfOthers(t *testing.T) {
 			for range newcomers {
 				f.Add()
 			}
-			time.Sleep(5 * time.Second)
+			synctest.Sleep(5 * time.Second)
 			f.settle()
 			wantError(t, f.at(1).Put(t.Context(), "k", "v"), hearsay.ErrDiskDegraded, true)
 			f.expect(1, "idle", "v")
 			f.disk(0).mend()
-			time.Sleep(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 			f.put(1, "k", "w")
 		})
 	}
@@ -58,7 +59,7 @@ func TestNewMemberWithAFullDiskStopsNoWrites(t *testing.T) {
 	withDisks(t, 1, shard.Options[string]{}, func(t *testing.T, f *fleet) {
 		f.disk(1).fill()
 		f.Add()
-		time.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		f.settle()
 		f.fill(20, "v")
 	})
@@ -69,12 +70,12 @@ func TestRestartBesideAFullDiskStopsNoWrites(t *testing.T) {
 		f.put(0, "k", "old")
 		f.disk(1).fill()
 		f.put(0, "k", "older")
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		f.stop(0)
 		f.put(2, "k", "new")
 		f.cutPower(1, 2)
 		f.start(0, 1)
-		time.Sleep(loneStart)
+		synctest.Sleep(loneStart)
 		f.expectUnavailable(0, "k", 2)
 	})
 }
@@ -83,16 +84,16 @@ func TestStartOnASlowDiskRewritesOnlyTheDifferences(t *testing.T) {
 	withDisks(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
 		const keys, size = 100, 10_000
 		f.fill(keys, strings.Repeat("v", size))
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		f.stop(0)
 		f.put(1, "new", "v")
 		before := f.disk(0).bytesWritten()
 		f.SetLatency(100*time.Millisecond, 0) // so that the disk counts as slow before the differences arrive
 		f.start(0)
 		f.disk(0).hang()
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		f.disk(0).mend()
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		f.settle()
 		if more := f.disk(0).bytesWritten() - before; more > keys*size/10 {
 			t.Errorf("a start has written %d bytes, for %d bytes of values", more, keys*size)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
@@ -59,6 +60,7 @@ func TestOperationDoesNotRunAfterItsDeadline(t *testing.T) {
 		}
 		calling.Wait()
 		f.put(1, key, "v")
+		synctest.Sleep(time.Second)
 		if runs.Load() > 7 {
 			t.Errorf("an operation of 20 ms has run %d times for callers that waited 100 ms", runs.Load())
 		}
