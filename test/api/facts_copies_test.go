@@ -115,6 +115,23 @@ func TestASilentMemberFailsOnlyTheWriteThatNeedsItsDisk(t *testing.T) {
 	})
 }
 
+func TestARepeatedDeletionWaitsForTheCopiesOfTheFirst(t *testing.T) {
+	testsize.Medium(t)
+	onBothTrios(t, true, func(t *testing.T, c trio) {
+		f := c.nodes[0].Facts("").On(Terms{Copies: 3})
+		mustSucceed(t, errorOf(f.Put(t.Context(), "a/k", "v")))
+		c.isolate(2)
+		for want := 1; want >= 0; want-- {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			deleted, err := f.DeleteBelow(ctx, "a/")
+			cancel()
+			if deleted != want || !errors.Is(err, ErrUnsaved) {
+				t.Errorf("DeleteBelow = %d, %v; want %d and ErrUnsaved", deleted, err, want)
+			}
+		}
+	})
+}
+
 func TestAWriteToAllDisksWaitsWhileItsNodeIsCutOff(t *testing.T) {
 	testsize.Medium(t)
 	onBothTrios(t, true, func(t *testing.T, c trio) {
