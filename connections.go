@@ -67,6 +67,9 @@ func (n *Node) Listen(name string) (net.Listener, error) {
 func (n *Node) Dial(ctx context.Context, to member.NodeID, name string) (net.Conn, error) {
 	conn, err := driverOf(n).Connections.Dial(ctx, to, name)
 	if err != nil {
+		if m, listed := n.LookupID(to); listed {
+			return nil, fmt.Errorf("dial %q at %q (%s): %w", name, m.Name, to.Short(), err)
+		}
 		return nil, fmt.Errorf("dial %q at %s: %w", name, to.Short(), err)
 	}
 	return conn, nil
