@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var commit = regexp.MustCompile(`(?m)^\t([0-9a-f]{7})[0-9a-f]{33}\r?$`)
+var commit = regexp.MustCompile(`(?m)^\t([0-9a-f]{7})[0-9a-f]{33}\b`)
 
 // All returns the releases that tools/release lists, oldest first. It needs neither git nor a shell.
 func All(t testing.TB) (names []string) {
