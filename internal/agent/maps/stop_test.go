@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
@@ -18,7 +19,7 @@ func (c cluster) holders(count int) (all []*maps.Maps) {
 	for i := range count {
 		all = append(all, c.agent(i, "m"))
 	}
-	time.Sleep(time.Second)
+	synctest.Sleep(time.Second)
 	for _, s := range all {
 		must(c.t, c.await(s, nil).WaitSettled(c.t.Context()))
 	}
