@@ -27,6 +27,9 @@ func (inside) With(f Facts, o kv.Options) Facts {
 	if o.Wait != nil {
 		o.Wait.Replica, f.wait = f.replica, o.Wait
 	}
+	if o.Author != nil {
+		f.replica = attributed{f.replica, o.Author}
+	}
 	f.restores = f.restores || o.Restores
 	f.byValue = f.byValue || o.ByValue
 	f.awaited = cmp.Or(o.Awaited, f.awaited)

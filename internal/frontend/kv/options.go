@@ -26,4 +26,14 @@ type Options struct {
 	Unsaved bool
 	// Wait implies Unsaved. It gets the replica of the facts, and a write begins it.
 	Wait *Wait
+	// Author is told which writes are made through the facts. Such facts are not for watches.
+	Author Author
+}
+
+// Author learns the dots of some writes before any reader sees them. The node's loop calls it, so it must be quick.
+type Author interface {
+	// Begin has the epoch and the sequence number of the node's next write. All writes until End are the author's.
+	Begin(epoch, next uint64)
+	// End has the sequence number of the first write that is not the author's.
+	End(next uint64)
 }

@@ -1,0 +1,102 @@
+package hearsay
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/core"
+	"github.com/hearsay-gossip/hearsay/internal/core/facts"
+	"github.com/hearsay-gossip/hearsay/internal/core/sorted"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/kv"
+)
+
+// Edition returns the number of the newest snapshot of a node's facts.
+func (inside) Edition(n *Node) uint64 { return driverOf(n).Facts().Shared().Edition() }
+
+// Transitions returns the edition of each snapshot that a node publishes from now on, with its changes of users' keys.
+// Unlike a watch it skips no snapshot, so they stay in memory until they are read. The sequence ends with the node.
+//
+// Each change comes with the fact that it replaces, whose Dot is zero if the key had no value. A deletion, and a
+// [ChangeMerged], has the Dot and the Time of its write, unless the node has forgotten that.
+func (inside) Transitions(n *Node) iter.Seq2[uint64, iter.Seq2[Fact, Change]] {
+	type view = sorted.View[*facts.Entry]
+	source, _ := driverOf(n).Facts().(interface{ Snapshots() (view, iter.Seq[view]) }) // it is one
+	last, later := source.Snapshots()
+	return func(yield func(uint64, iter.Seq2[Fact, Change]) bool) {
+		for now := range later {
+			if !yield(now.Edition(), transitions(FactSnapshot{view: last}, FactSnapshot{view: now})) {
+				return
+			}
+			last = now
+		}
+	}
+}
+
+// transitions returns how two snapshots of the whole store differ.
+func transitions(old, now FactSnapshot) iter.Seq2[Fact, Change] {
+	return func(yield func(Fact, Change) bool) {
+		var merged string // the key of the last part
+		for e, edition := range now.view.Since(old.view.Edition(), "") {
+			if !now.reaches(e.Key()) {
+				continue
+			}
+			was, known := old.view.Get(e.Key())
+			if !isTransition(was, e) {
+				continue
+			}
+			c := changeOf(e, edition, &now)
+			if c.Kind == ChangeMerged {
+				if c.Fact.Key == merged || e.Deleted() && !known {
+					continue
+				}
+				merged = c.Fact.Key
+			}
+			if c.Kind == ChangeDeleted || c.Kind == ChangeMerged {
+				c.Fact.Dot, c.Fact.Time = dotOf(e.Dot()), time.UnixMilli(e.Time().Millis())
+			}
+			var before Fact
+			if known && was.Visible() && c.Kind != ChangeMerged {
+				before = factOf(was, 0, &old.scope)
+			}
+			if !yield(before, c) {
+				return
+			}
+		}
+		if !now.view.Missed(old.view.Edition(), "") {
+			return
+		}
+		for f := range old.All() { // a tombstone has come and gone between the two snapshots
+			if _, stays := now.view.Get(f.Key); !stays && !yield(f, Change{ChangeDeleted, Fact{Key: f.Key}}) {
+				return
+			}
+		}
+	}
+}
+
+// isTransition reports whether an entry is a write, or ends a value. was is the entry before it, or nil.
+func isTransition(was, e *facts.Entry) bool {
+	switch {
+	case was == nil:
+		return e.Visible() || (e.Deleted() && !e.Lapsed())
+	case e.Visible():
+		return !was.Visible() || was.Dot() != e.Dot()
+	}
+	return was.Visible()
+}
+
+// attributed is a replica that tells which sequence numbers its writes take; see [kv.Options].
+type attributed struct {
+	kv.Replica
+	author kv.Author
+}
+
+// Write implements [kv.Replica].
+func (a attributed) Write(ctx context.Context, f func(kv.Machine, func(core.Input))) error {
+	return a.Replica.Write(ctx, func(m kv.Machine, step func(core.Input)) {
+		next := m.SharedDot()
+		a.author.Begin(uint64(next.Epoch), next.Seq)
+		defer func() { a.author.End(m.SharedDot().Seq) }()
+		f(m, step)
+	})
+}
