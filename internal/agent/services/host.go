@@ -183,6 +183,7 @@ func (h *appearance) present(checks []*Check) []*Check {
 	out, why := make([]*Check, len(checks)), h.absence()
 	for i, k := range checks {
 		failed := *k
+		failed.absent = k.Status != Critical
 		failed.Status, failed.Output = Critical, why
 		out[i] = &failed
 	}

@@ -17,6 +17,7 @@ type hosts struct {
 	indexes  *indexes
 	listings *listings
 	guard    bool // see Config
+	reports  bool // Config.ReportsChanges
 
 	byKey   map[string]*host
 	byName  map[string][]*host // folded
@@ -130,6 +131,7 @@ func (s *hosts) place(h *host, id string, now *offer, changed bool) {
 	checked := !sameChecks(checks, h.checksOf(id))
 	if registered || checked {
 		s.touchNode(h.node)
+		s.report(h, id, was, now)
 	}
 	if checked || (registered && len(checks) > 0) { // Fabio learns of a new address only from this index
 		s.indexes.touch(TopicChecks())

@@ -25,6 +25,8 @@ type Config struct {
 	OutputInterval time.Duration
 	// DiscardOutput keeps the outputs of this node's checks out of the catalogue.
 	DiscardOutput bool
+	// ReportsChanges fills [Output.Changes].
+	ReportsChanges bool
 	// Unpublished keeps the services of this node from other members until [Machine.Publish].
 	Unpublished bool
 	// Version is the release of the agent; empty if this node is none. It is published after the services; see restart.go.
@@ -76,6 +78,7 @@ func (m *Machine) connect(cfg *Config) {
 	x := &indexes{step: s, topics: make(map[Topic]uint64)}
 	l := &listings{step: s, indexes: x, byName: make(map[string]*listing), departed: make(map[string]*departed)}
 	h := &hosts{step: s, indexes: x, listings: l, guard: cfg.Guard, byAddr: make(map[netip.AddrPort][]*host), byKey: make(map[string]*host), byName: make(map[string][]*host), byID: make(map[string][]*host)}
+	h.reports = cfg.ReportsChanges
 	m.reader = &reader{indexes: x, listings: l, hosts: h}
 	m.standIn = &standIn{indexes: x, listings: l, hosts: h}
 	m.externals = &externals{step: s, hosts: h, byName: make(map[string]*externalFacts), unreadable: make(map[string]string)}

@@ -101,6 +101,7 @@ type Check struct {
 	Status Status
 	Output string // cut for other nodes, see OutputMax; while the status stays it may be old, see outputs.go
 	lapsed bool   // see mark.lapsed
+	absent bool   // see FailsWithNode
 	alias  string // that of its node
 	// The service that it belongs to; empty for a check of the node.
 	ServiceID, ServiceName string

@@ -14,6 +14,8 @@ type Output struct {
 	Writes []Write
 	// Runs begin and end checks, in this order.
 	Runs []Run
+	// Changes are those of services and checks; see [Config.ReportsChanges].
+	Changes []Change
 	// Notes are for the log.
 	Notes []Note
 	// Save is set if [Machine.Export] should be written to disk soon; see also [Machine.Revision].
