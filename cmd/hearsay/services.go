@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -140,7 +141,34 @@ type checksCmd struct {
 
 func (c *checksCmd) Run(t *terminal) error { return showTable(t, c.reading, c.read, checkRows) }
 
-func (c *checksCmd) read(ctx context.Context, cl *client.Client) ([]api.HealthCheck, error) {
+// timedCheck is a check, and since when it has had its status, if the agent knows that.
+type timedCheck struct {
+	api.HealthCheck
+	Since time.Time `json:",omitzero"`
+}
+
+func (c *checksCmd) read(ctx context.Context, cl *client.Client) ([]timedCheck, error) {
+	checks, err := c.readChecks(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
+	times, err := cl.ChecksSince(ctx)
+	if err != nil && client.ReasonOf(err) != api.ReasonNotFound { // an agent of the last release has no times
+		return nil, err
+	}
+	since := make(map[[3]string]time.Time, len(times))
+	for _, s := range times {
+		since[[3]string{s.Node, s.Check, s.Status}] = s.Since
+	}
+	timed := make([]timedCheck, len(checks))
+	for i := range checks {
+		k := &checks[i]
+		timed[i] = timedCheck{*k, since[[3]string{k.Node, k.CheckID, k.Status}]}
+	}
+	return timed, nil
+}
+
+func (c *checksCmd) readChecks(ctx context.Context, cl *client.Client) ([]api.HealthCheck, error) {
 	checks, err := cl.Checks(ctx, c.Status)
 	updateOutputs(ctx, cl, checks)
 	if c.Node == "" || err != nil {
@@ -157,11 +185,15 @@ func (c *checksCmd) read(ctx context.Context, cl *client.Client) ([]api.HealthCh
 	return slices.DeleteFunc(checks, func(k api.HealthCheck) bool { return k.Node != name }), nil
 }
 
-func checkRows(checks []api.HealthCheck) [][]string {
-	rows := [][]string{{"NODE", "SERVICE", "CHECK", "STATUS", "OUTPUT"}}
+func checkRows(checks []timedCheck) [][]string {
+	rows := [][]string{{"NODE", "SERVICE", "CHECK", "STATUS", "SINCE", "OUTPUT"}}
 	for i := range checks {
 		k := &checks[i]
-		rows = append(rows, []string{k.Node, cmp.Or(k.ServiceID, "-"), k.CheckID, k.Status, brief(cmp.Or(k.Output, k.Notes), outputMax)})
+		since := "-"
+		if !k.Since.IsZero() {
+			since = clock(k.Since)
+		}
+		rows = append(rows, []string{k.Node, cmp.Or(k.ServiceID, "-"), k.CheckID, k.Status, since, brief(cmp.Or(k.Output, k.Notes), outputMax)})
 	}
 	return rows
 }

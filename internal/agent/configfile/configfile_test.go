@@ -74,6 +74,7 @@ dns-truncate = false
 primary-datacenter = "eu"
 max-stale = "30s"
 kv-copies = 1
+kv-history = ["config/"]
 etcd = ["https://a:2379", "https://b:2379"]
 etcd-prefixes = ["locks/"]
 etcd-root = "eu/"
@@ -110,7 +111,7 @@ func TestEveryKeyIsRead(t *testing.T) {
 		"forget-dead-after": "10m", "node-meta": `rack=a\,b,row=1`, "http-read-networks": "10.0.0.0/8", "http-write-networks": "172.17.0.0/16", "acl-secrets-key-file": "key", "dns-only-passing": "true", "dns-truncate": "false",
 		"gateway-indexes": "true", "dns-prefer-zone": "true", "strict-ready": "true", "strict-checks": "true", "data-owner": "blue",
 		"etcd": "https://a:2379,https://b:2379", "etcd-prefixes": "locks/", "etcd-root": "eu/",
-		"maps": "carts,pages:cache", "etcd-ca": "eca", "etcd-cert": "ec", "etcd-key": "ek", "etcd-user": "hearsay", "etcd-password-file": "password",
+		"kv-history": "config/", "maps": "carts,pages:cache", "etcd-ca": "eca", "etcd-cert": "ec", "etcd-key": "ek", "etcd-user": "hearsay", "etcd-password-file": "password",
 		"strict-queries": "true", "primary-datacenter": "eu", "check-redirects": "true", "max-stale": "30s", "kv-copies": "1", "log-level": "debug", "log-format": "json",
 	}
 	if !maps.Equal(got, want) {

@@ -53,7 +53,7 @@ func hasAnyPrefix(path, prefixes string) bool {
 // readsReplicated says what the manual does, without the table of endpoints.
 func readsReplicated(e *endpoint) bool {
 	const paths = "kv/ catalog/service catalog/node health/ query acl/ hearsay/kv hearsay/watch hearsay/conflicts hearsay/services hearsay/http-sd " +
-		"hearsay/discovery hearsay/meta-of/"
+		"hearsay/discovery hearsay/meta-of/ hearsay/checks/"
 	return e.method == http.MethodGet && hasAnyPrefix(e.path, paths) && e.path != "/v1/acl/replication"
 }
 
@@ -66,7 +66,7 @@ func TestTheCatalogHasAnAgeOfItsOwn(t *testing.T) {
 		}
 		got := a.head(master, e.method, strings.Replace(e.path, "state/x", "state/any", 1)+"?consistent", "")
 		published := strings.HasSuffix(e.path, "/execute") ||
-			hasAnyPrefix(e.path, "catalog/ health/ hearsay/services hearsay/http-sd hearsay/discovery hearsay/meta-of/")
+			hasAnyPrefix(e.path, "catalog/ health/ hearsay/services hearsay/http-sd hearsay/discovery hearsay/meta-of/ hearsay/checks/")
 		if refused := got.status == http.StatusInternalServerError; refused == published {
 			t.Errorf("%s: %d %v %s", e.path, got.status, got.header, got.text)
 		}

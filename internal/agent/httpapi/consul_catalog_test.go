@@ -32,11 +32,7 @@ func withCatalog(t *testing.T, name string, seeds ...string) (*catalog.Catalog, 
 	t.Helper()
 	var c *catalog.Catalog
 	_, _, addr := agentWith(t, name, func(cfg *Config, node *hearsay.Node) {
-		var err error
-		if c, err = catalog.Start(catalog.Config{Node: node, Logger: discard}); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(c.Close)
+		c = keepTimeline(t, cfg, node)
 		cfg.Catalog, cfg.Keys, cfg.Queries = c, oneKey{}, withFallback(node, c)
 	}, seeds...)
 	return c, addr

@@ -60,9 +60,6 @@ func (h *hearsaySelf) live(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *hearsaySelf) pulse(c *caller) api.Pulse {
-	if h.cfg.Journal != nil {
-		h.cfg.Journal.Use()
-	}
 	x := h.redactorOf(c)
 	lag := lagOf(h.node)
 	lag.Members, lag.Problem = []api.MemberLag{}, x.text(lag.Problem)

@@ -35,6 +35,7 @@ func TestTheDocumentDescribesTheHandlers(t *testing.T) {
 	}
 	names := map[string]string{
 		"{name}": "web", "{node}": "a", "{state}": "any", "{id}": "db", "{member}": "a", "{from}": "a", "{to}": "b", "{key}": "zone", "{address}": "127.0.0.1:1",
+		"kv/history": "kv/history?key=a",
 	}
 	var query struct{ ID string }
 	check(t, json.Unmarshal([]byte(consul(t, "POST", addr, "/v1/query", `{"Name": "web", "Service": {"Service": "web"}}`).text), &query))

@@ -25,7 +25,7 @@ var publicPaths = []string{
 	// Services and their health.
 	"/v1/catalog/", "/v1/health/", "/v1/query/{name}/execute",
 	"/v1/agent/services", "/v1/agent/service/", "/v1/agent/checks", "/v1/agent/health/",
-	api.Prefix + "services", api.Prefix + "services/", targetsPath,
+	api.Prefix + "services", api.Prefix + "services/", api.Prefix + "checks/since", targetsPath,
 	// Members, whose metadata is in the catalog too.
 	"/v1/status/", "/v1/coordinate/", "/v1/agent/members",
 	api.Prefix + "members", api.Prefix + "members/", api.Prefix + "discovery", api.Prefix + "meta", api.Prefix + "meta/", api.Prefix + "meta-of/",

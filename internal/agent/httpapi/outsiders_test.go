@@ -45,9 +45,9 @@ func TestWhichEndpointsAreClosedToOtherHosts(t *testing.T) {
 	}
 	slices.Sort(closed)
 	want := strings.Fields(`agent/host agent/monitor event/list hearsay/acl/status hearsay/conflicts hearsay/events hearsay/journal hearsay/keys
-		hearsay/keys/status hearsay/kv hearsay/kv/backup hearsay/kv/keys hearsay/log
+		hearsay/keys/status hearsay/kv hearsay/kv/backup hearsay/kv/history hearsay/kv/keys hearsay/log
 		hearsay/maps/{map}/backup hearsay/maps/{map}/keys hearsay/maps/{map}/keys/{key} hearsay/questions hearsay/restores/{id} hearsay/retire
-		hearsay/watch kv/{key} operator/keyring query query/{id} query/{name}/explain`)
+		hearsay/timeline hearsay/watch kv/{key} operator/keyring query query/{id} query/{name}/explain`)
 	if !slices.Equal(closed, want) {
 		t.Errorf("closed:\n%q, want\n%q", closed, want)
 	}

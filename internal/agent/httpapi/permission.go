@@ -37,6 +37,7 @@ var (
 	readableServices  = byHandler("lists what has service:read")
 	readableInstances = byHandler("lists what has service:read and node:read")
 	readableEvents    = byHandler("lists what has event:read")
+	readablePast      = byHandler("lists what has node:read, service:read, agent:read or key:read")
 	serviceWrite      = byHandler("service:write")
 	checkWrite        = byHandler("service:write, or node:write for a check of the node")
 )

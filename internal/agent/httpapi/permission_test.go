@@ -33,7 +33,10 @@ type demand struct {
 // demands has a request for each endpoint. Paths are below /v1/ unless they begin with a slash.
 var demands = []demand{
 	{"", "", []string{"GET /healthz", "GET /readyz", "GET /", "GET /ui/", "GET hearsay/openapi.json", "GET status/leader", "GET status/peers", "GET catalog/datacenters", "PUT acl/bootstrap", "GET acl/replication"}},
-	{"known", "", []string{"GET agent/version", "GET acl/token/self", "GET hearsay/journal"}},
+	{"known", "", []string{"GET agent/version", "GET acl/token/self"}},
+	{"key read color", "color", []string{"GET hearsay/timeline", "GET hearsay/journal"}},
+	{"key read color", "", []string{"GET hearsay/kv/history?key=color"}},
+	{"key write color", "", []string{`POST hearsay/kv/undo {"key": "color"}`}},
 	{"key read color", "", []string{"GET kv/color", "GET hearsay/watch?key=color"}},
 	{"key read color", "color", []string{"GET kv/?recurse", "GET kv/?keys", "GET hearsay/kv?partial", "GET hearsay/kv/keys", "GET hearsay/watch"}},
 	{"key_prefix read , node_prefix read , service_prefix read ", "", []string{"GET hearsay/kv/backup?partial"}},
@@ -46,7 +49,7 @@ var demands = []demand{
 	{"service read web, node read self", "web-1", []string{
 		"GET catalog/service/web", "GET catalog/node/self", "GET catalog/node-services/self", "GET health/service/web", "GET health/checks/web",
 		"GET health/node/self", "GET health/state/any", "GET query/web/execute",
-		"GET hearsay/services/web/instances", "GET hearsay/http-sd", "GET hearsay/services/watch", "GET hearsay/services/web/watch",
+		"GET hearsay/checks/since", "GET hearsay/services/web/instances", "GET hearsay/http-sd", "GET hearsay/services/watch", "GET hearsay/services/web/watch",
 	}},
 	{"node read self", `:"self"`, []string{"GET catalog/nodes", "GET agent/members", "GET hearsay/members", "GET hearsay/discovery", "GET coordinate/nodes", "GET coordinate/datacenters"}},
 	{"node read self", "", []string{

@@ -41,10 +41,7 @@ func ruledAgent(t *testing.T, name, mode string, set func(*Config), seeds ...str
 	var cfg Config
 	a.node, _, _ = agentWith(t, name, func(c *Config, _ *hearsay.Node) { cfg = *c }, seeds...)
 	check(t, a.node.Meta().Set(t.Context(), tokens.ModeKey, []byte(mode)))
-	var err error
-	a.catalog, err = catalog.Start(catalog.Config{Node: a.node, Logger: discard})
-	check(t, err)
-	t.Cleanup(a.catalog.Close)
+	a.catalog = keepTimeline(t, &cfg, a.node)
 	if len(seeds) == 0 { // or the first answers would warn that the catalog is starting
 		a.catalog.WaitSynced(t.Context())
 	}

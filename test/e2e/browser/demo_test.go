@@ -122,7 +122,7 @@ func TestDemo(t *testing.T) {
 	p.press("fact", `"hello 7"`)
 	p.drawn(`"hello 7"`, 30)
 	p.photograph("demo.png")
-	p.visit("events", `"demo": hello`, "ada set the key demo/greeting = hello 7", "bob offers the service web")
+	p.visit("events", `"demo": hello`, "ada set the key demo/greeting", "bob offers the service web")
 	p.blameless()
 }
 

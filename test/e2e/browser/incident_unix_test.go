@@ -64,7 +64,7 @@ func TestNoPageGivesAFalseAllClear(t *testing.T) {
 
 	sick.put(t, "/v1/agent/service/register", `{"Name": "web", "Check": {"CheckID": "c", "TTL": "1h"}}`)
 	first.send(t, "DELETE", "/v1/kv/before", "")
-	lines := []string{"n4 is dead", "n5 has left", "n1 set the key before = 1", "The key before was deleted", "n2 offers the service web"}
+	lines := []string{"n4 is dead", "n5 has left", "n1 set the key before", "n1 deleted the key before", "n2 offers the service web"}
 	p.visit("events", lines...)
 	p.reload()
 	p.visit("events", lines...)

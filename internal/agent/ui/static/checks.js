@@ -1,6 +1,7 @@
 // The checks that do not pass, and how a member looks because of them.
 
 import { get } from "./agent.js";
+import { withTimes } from "./since.js";
 
 /** @typedef {{ Node: string, CheckID: string, Name: string, Status: string, Output: string, Notes: string, ServiceID: string, ServiceName: string }} Check */
 /** @typedef {"passing" | "warning" | "critical" | "maintenance"} Status */
@@ -53,7 +54,8 @@ export async function withPresentOutputs(checks, signal, filter = "") {
  * @returns {Promise<Check[]>} the checks of a node and of its services
  */
 export async function checksOfNode(node, signal) {
-	return withPresentOutputs(await get(`/v1/health/node/${encodeURIComponent(node)}`, signal), signal);
+	const checks = await withPresentOutputs(await get(`/v1/health/node/${encodeURIComponent(node)}`, signal), signal);
+	return withTimes(checks, node, signal);
 }
 
 /**

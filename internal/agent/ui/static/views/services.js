@@ -5,6 +5,7 @@ import { checksOfNode, instanceLink, nodeLink, statusOf as statusOfCheck, worstF
 import { badge, Finder, Maintenance, remainder, terms } from "../controls.js";
 import { fill, h, list, table } from "../dom.js";
 import { brief, counted, withClocks } from "../format.js";
+import { sinceOf } from "../since.js";
 import { parameter, setParameter } from "../view.js";
 
 /** @typedef {{ name: string, tags: string[], passing: number, warning: number, critical: number, maintenance: number, lost: number, last_resort: number }} Summary */
@@ -209,7 +210,7 @@ export function checkTable(caption, cluster) {
 			delay.hidden = !checks.some((c) => c.Output && c.CheckID !== "serfHealth" && isRemote(c, cluster));
 			list(all.body, [...checks].sort(worstFirst), (c) => c.CheckID, (c) => [
 				h("td", {}, c.CheckID === "serfHealth" ? "Gossip" : c.Name || c.CheckID, c.ServiceName && h("div", { class: "quiet" }, c.ServiceName)),
-				h("td", {}, badge(statusOfCheck(c))), h("td", {}, ...outputOf(c, cluster)),
+				h("td", {}, badge(statusOfCheck(c)), sinceOf(c)), h("td", {}, ...outputOf(c, cluster)),
 			], () => h("tr"));
 		},
 	};
