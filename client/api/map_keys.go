@@ -38,6 +38,6 @@ const (
 	ReasonMapClosed    Reason = "map_closed"   // 403: a program holds the map, and has not opened it with Exposed
 	ReasonPrecondition Reason = "precondition" // 412: If-Match or If-None-Match does not hold
 	ReasonUnavailable  Reason = "unavailable"  // 503: the members or disks that the key needs are out of reach
-	ReasonUnknownMap   Reason = "unknown_map"  // 503: the agent knows of no member that holds or has held the map
+	ReasonUnknownMap   Reason = "unknown_map"  // 503, or 404 for its status: the agent knows of no member that holds or has held the map
 	ReasonMapFull      Reason = "map_full"     // 507: a member has no room for the value
 )

@@ -1,0 +1,326 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/shard"
+)
+
+// mapKeyCmds are the commands of "hearsay map" that read and write keys.
+type mapKeyCmds struct {
+	Get     mapGetCmd     `cmd:"" help:"Print the value of a key. The exit code is 1 if the key does not exist."`
+	Put     mapPutCmd     `cmd:"" help:"Set the value of a key."`
+	Delete  mapDeleteCmd  `cmd:"" help:"Delete a key, or all keys with a given prefix."`
+	List    mapListCmd    `cmd:"" help:"List keys and values."`
+	Watch   mapWatchCmd   `cmd:"" help:"Print the value of a key, and then each change, until interrupted."`
+	Backup  mapBackupCmd  `cmd:"" help:"Save a backup of a map."`
+	Restore mapRestoreCmd `cmd:"" help:"Write the keys of a backup to a map."`
+}
+
+// namedMap is the first argument of those commands.
+type namedMap struct {
+	Name string `arg:"" help:"The name of the map."`
+}
+
+// AfterApply refuses an empty name, which would make the path that of another endpoint.
+func (m *namedMap) AfterApply() error {
+	if m.Name == "" {
+		return errors.New("the name of the map is empty")
+	}
+	return nil
+}
+
+type mapGetCmd struct {
+	reading
+	All bool `help:"Print all values that were written concurrently, one per line and the latest first."`
+	namedMap
+	Key string `arg:""`
+}
+
+// Run prints the bytes as they are to a file or pipe. For a terminal it escapes control characters, and adds a newline.
+func (c *mapGetCmd) Run(t *terminal) error {
+	if c.All {
+		values := func(ctx context.Context, cl *client.Client) ([]api.MapEntry, error) {
+			return cl.Map(c.Name).Values(ctx, c.Key)
+		}
+		return show(t, c.reading, values, func(t *terminal, all []api.MapEntry) error {
+			return printEach(t, all, func(e *api.MapEntry) api.Bytes { return e.Value })
+		})
+	}
+	get := func(ctx context.Context, cl *client.Client) (api.MapEntry, error) {
+		return cl.Map(c.Name).Get(ctx, c.Key)
+	}
+	return show(t, c.reading, get, func(t *terminal, e api.MapEntry) error {
+		if e.Concurrent > 0 {
+			t.warnf("this is the latest of %d values that were written concurrently; --all prints them, and a put replaces them", e.Concurrent)
+		}
+		if isTerminal(t.stdout) {
+			return t.println(string(e.Value))
+		}
+		return t.printf("%s", []byte(e.Value))
+	})
+}
+
+// printEach prints one part of each entry as a line.
+func printEach(t *terminal, entries []api.MapEntry, part func(*api.MapEntry) api.Bytes) error {
+	for i := range entries {
+		if err := t.println(string(part(&entries[i]))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ifMatch holds the flag of a conditional write.
+type ifMatch struct {
+	IfMatch *string `placeholder:"ETAG" xor:"condition" help:"Fail unless the key still has this ETag, which \"map get --json\" prints. This is no lock, because both sides of a partition can accept the write."`
+}
+
+func (c *ifMatch) terms() (client.MapTerms, error) {
+	switch {
+	case c.IfMatch == nil:
+		return client.MapTerms{}, nil
+	case *c.IfMatch == "": // an unset variable must not drop the condition
+		return client.MapTerms{}, usagef("--if-match is empty")
+	}
+	return client.MapTerms{IfMatch: *c.IfMatch}, nil
+}
+
+// unanswered adds to the error of a write that it may have taken effect, if the agent has not said.
+func unanswered(err error) error {
+	failed, isNetwork := errors.AsType[*net.OpError](err)
+	wasNotSent := isNetwork && failed.Op == "dial"
+	isLost := errors.Is(err, errLate) || errors.Is(err, context.Canceled) || (client.Retryable(err) && client.ReasonOf(err) == "")
+	if isLost && !wasNotSent {
+		return fmt.Errorf("%w; %w", err, shard.ErrUncertain)
+	}
+	return err
+}
+
+type mapPutCmd struct {
+	connection
+	TTL *time.Duration `name:"ttl" placeholder:"TIME" help:"Time after which the value expires (default: the TTL of the map, if it has one)."`
+	ifMatch
+	IfAbsent bool   `xor:"condition" help:"Fail if the key exists."`
+	File     string `placeholder:"FILE" help:"Read the value from a file."`
+	namedMap
+	Key   string `arg:""`
+	Value source `arg:"" optional:"" help:"The value, or - to read it from standard input. To store a literal dash, write -- -."`
+}
+
+func (c *mapPutCmd) Run(t *terminal) error {
+	if !c.Value.given && c.File == "" {
+		return usagef("want a value, - for standard input, or --file")
+	}
+	terms, err := c.terms()
+	if err != nil {
+		return err
+	}
+	terms.IfAbsent = c.IfAbsent
+	if c.TTL != nil {
+		if terms.TTL = *c.TTL; terms.TTL < time.Millisecond {
+			return atLeast("ttl", terms.TTL, time.Millisecond)
+		}
+	}
+	value, err := c.Value.read(t, c.File, shard.ValueMax+1)
+	if err != nil {
+		return err
+	}
+	return unanswered(c.do(t, func(ctx context.Context, cl *client.Client) error {
+		_, err := cl.Map(c.Name).Put(ctx, c.Key, value, terms)
+		return err
+	}))
+}
+
+type mapDeleteCmd struct {
+	connection
+	Recurse bool `xor:"condition" help:"Delete all keys that begin with KEY, and print how many there were."`
+	ifMatch
+	namedMap
+	Key string `arg:""`
+}
+
+func (c *mapDeleteCmd) Run(t *terminal) error {
+	terms, err := c.terms()
+	if err != nil {
+		return err
+	}
+	if c.Recurse {
+		return c.deleteBelow(t)
+	}
+	return unanswered(c.do(t, func(ctx context.Context, cl *client.Client) error { return cl.Map(c.Name).Delete(ctx, c.Key, terms) }))
+}
+
+// deletionsAtOnce is how many deletions are in flight, so that they share the syncs of the disks.
+const deletionsAtOnce = 16
+
+// deleteBelow lists all keys first, so that it deletes none if some are unavailable.
+func (c *mapDeleteCmd) deleteBelow(t *terminal) error {
+	if err := c.keep(t); err != nil {
+		return err
+	}
+	keys, err := listMap(t, &c.connection, c.Name, c.Key, client.Map.Keys)
+	if err != nil {
+		return err
+	}
+	m := c.kept.Map(c.Name)
+	done := newKeyMeter(t, "deleted", len(keys))
+	ctx, fail := context.WithCancelCause(t.ctx)
+	defer fail(nil)
+	var workers sync.WaitGroup
+	for first := range deletionsAtOnce {
+		workers.Go(func() {
+			for i := first; i < len(keys) && ctx.Err() == nil; i += deletionsAtOnce {
+				_, err := within(t, c.Timeout, func(ctx context.Context) (struct{}, error) {
+					return struct{}{}, m.Delete(ctx, string(keys[i].Key), client.MapTerms{})
+				})
+				if err != nil {
+					fail(unanswered(err))
+					return
+				}
+				done.add(1)
+			}
+		})
+	}
+	workers.Wait()
+	if deleted := done.end(); deleted < len(keys) {
+		return fmt.Errorf("deleted %d of %s, and then one failed: %w", deleted, counted(len(keys), "key"), context.Cause(ctx))
+	}
+	return t.println("deleted " + counted(len(keys), "key"))
+}
+
+// listMap returns a whole listing, in the order of its keys.
+func listMap(t *terminal, c *connection, name, prefix string, list mapListing) ([]api.MapEntry, error) {
+	entries := []api.MapEntry{}
+	listed := newKeyMeter(t, "listed", 0)
+	defer listed.end()
+	err := c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) error {
+		for e, err := range list(cl.Map(name), ctx, prefix) {
+			if err != nil {
+				return err
+			}
+			entries = append(entries, e)
+			listed.add(1)
+			p.renew()
+		}
+		return nil
+	})
+	slices.SortFunc(entries, func(a, b api.MapEntry) int { return bytes.Compare(a.Key, b.Key) })
+	return entries, err
+}
+
+type mapListing func(client.Map, context.Context, string) iter.Seq2[api.MapEntry, error]
+
+type mapListCmd struct {
+	reading
+	Keys bool `help:"Print only the keys, one per line."`
+	namedMap
+	Start string `arg:"" optional:"" help:"Include only keys with this prefix (default: all keys)."`
+}
+
+func (c *mapListCmd) Run(t *terminal) error {
+	list := client.Map.All
+	if c.Keys {
+		list = client.Map.Keys
+	}
+	entries, err := listMap(t, &c.connection, c.Name, c.Start, list)
+	switch {
+	case err != nil:
+		return err
+	case c.JSON && c.Keys:
+		keys := make([]api.Bytes, len(entries))
+		for i := range entries {
+			keys[i] = entries[i].Key
+		}
+		return printJSON(t.stdout, keys)
+	case c.JSON:
+		return printJSON(t.stdout, entries)
+	case c.Keys:
+		return printEach(t, entries, func(e *api.MapEntry) api.Bytes { return e.Key })
+	}
+	rows := [][]string{{"KEY", "VALUE"}}
+	for i := range entries {
+		rows = append(rows, []string{string(entries[i].Key), shown(&entries[i].Value)})
+	}
+	return table(t.stdout, rows)
+}
+
+type mapWatchCmd struct {
+	connection
+	Exec        string        `placeholder:"COMMAND" xor:"output" help:"Run a program immediately and after each change, until interrupted. The program receives the entry on standard input, as --json prints it. To use a shell, write sh -c '…'."`
+	ExecTimeout time.Duration `placeholder:"TIME" help:"Stop the --exec program if it runs for longer than this (default: no limit)."`
+	Count       int           `placeholder:"N" help:"Stop after N changes. The initial state counts as a change."`
+	JSON        bool          `name:"json" xor:"output" help:"Print one JSON object per line."`
+	namedMap
+	Key string `arg:""`
+}
+
+// Help is shown below the line of the command.
+func (mapWatchCmd) Help() string {
+	return "If the key changes faster than the command can follow, it skips to the latest value. It waits while the key or the agent is unavailable."
+}
+
+func (c *mapWatchCmd) Run(t *terminal) error {
+	if err := atLeast("count", c.Count, 0); err != nil {
+		return err
+	}
+	if err := c.keep(t); err != nil {
+		return err
+	}
+	m := c.kept.Map(c.Name)
+	watch := func(ctx context.Context) iter.Seq2[api.MapEntry, error] { return m.Watch(ctx, c.Key) }
+	if c.Exec != "" {
+		return c.execute(t, m, watch)
+	}
+	count, printed := 0, ""
+	for e, err := range follow(t, new(patience), watch) {
+		if err != nil {
+			return err
+		}
+		if count > 0 && e.ETag == printed { // a watch that has begun again
+			continue
+		}
+		if err := c.print(t, &e); err != nil {
+			return err
+		}
+		count, printed = count+1, e.ETag
+		if count == c.Count {
+			break
+		}
+	}
+	return nil
+}
+
+func (c *mapWatchCmd) print(t *terminal, e *api.MapEntry) error {
+	switch {
+	case c.JSON:
+		return printLine(t.stdout, e)
+	case e.Missing:
+		return t.println(c.Key + "  -- missing")
+	}
+	return t.println(c.Key + "  " + shown(&e.Value))
+}
+
+func (c *mapWatchCmd) execute(t *terminal, m client.Map, watch func(context.Context) iter.Seq2[api.MapEntry, error]) error {
+	program := onChange{Exec: c.Exec, ExecTimeout: c.ExecTimeout}
+	return program.run(t, &c.connection, watched{
+		hints: hintsOf(watch, func(*api.MapEntry) (uint64, bool) { return 0, true }),
+		read: func(ctx context.Context) (state, essence any, err error) {
+			e, err := m.Get(ctx, c.Key)
+			if client.ReasonOf(err) == api.ReasonUnknownKey {
+				e, err = api.MapEntry{Key: api.Bytes(c.Key), Missing: true}, nil
+			}
+			return e, e.ETag, err
+		},
+	}, c.Count)
+}
