@@ -61,10 +61,9 @@ func Locks() harness.Workload {
 	})
 }
 
-// startWithEtcd starts an etcd with as many members as Consul has servers, and agents that store locks/ in it.
-func (s *site) startWithEtcd(ctx context.Context, etcd string) (c *cluster, err error) {
-	var members []*agent
-	var peers, urls []string
+// startEtcd starts an etcd with as many members as Consul has servers.
+func (s *site) startEtcd(ctx context.Context, etcd string) (members []*agent, urls []string, err error) {
+	var peers []string
 	for range servers {
 		m := s.newAgent()
 		members = append(members, m)
@@ -76,13 +75,22 @@ func (s *site) startWithEtcd(ctx context.Context, etcd string) (c *cluster, err 
 		m.Process, err = launch.Start(exec.Command(etcd, "--name", m.name, "--data-dir", m.dir, "--initial-cluster", strings.Join(peers, ","),
 			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--listen-client-urls", urls[i], "--advertise-client-urls", urls[i]))
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	for _, url := range urls {
 		if err := await(ctx, "GET", url+"/health", nil); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
+	}
+	return members, urls, nil
+}
+
+// startWithEtcd starts an etcd, and agents that store locks/ in it.
+func (s *site) startWithEtcd(ctx context.Context, etcd string) (c *cluster, err error) {
+	_, urls, err := s.startEtcd(ctx, etcd)
+	if err != nil {
+		return nil, err
 	}
 	// Agents inherit the environment, and each measurement is a process of its own.
 	if err := errors.Join(os.Setenv("HEARSAY_ETCD", strings.Join(urls, ",")), os.Setenv("HEARSAY_ETCD_PREFIXES", "locks/")); err != nil {
