@@ -482,9 +482,12 @@ func TestDashboardAsksForWhatAgentsTell(t *testing.T) {
 		}
 	}
 	must(t, json.Unmarshal(text, &dashboard))
-	a := &agent{t: t, name: "a", args: []string{"--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--dns", "off", "--dev", "--data", t.TempDir()}}
+	a := &agent{t: t, name: "a", args: []string{"--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--dns", "off", "--dev", "--data", t.TempDir(), "--map", "m"}}
 	a.begin()
 	must(t, a.client.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web"}))
+	await(t, "the metrics have the map", "true", func() string {
+		return fmt.Sprint(strings.Contains(fmt.Sprint(scrapeAll(t, a)), "hearsay_shard_keys"))
+	})
 	now := history{scrapeAll(t, a)}
 	engine, queries := newEngine(), 0
 	variables := strings.NewReplacer("$__rate_interval", "1m", "$job", ".*", "$instance", ".*")
