@@ -11,6 +11,7 @@ import { clusterPage } from "./views/cluster.js";
 import { eventsPage } from "./views/events.js";
 import { factsPage } from "./views/facts.js";
 import { gossipPage } from "./views/gossip.js";
+import { mapsPage } from "./views/maps.js";
 import { memberPage } from "./views/member.js";
 import { membersPage } from "./views/members.js";
 import { instancePage, servicePage, servicesPage } from "./views/services.js";
@@ -29,9 +30,9 @@ import { instancePage, servicePage, servicesPage } from "./views/services.js";
 /** @type {Record<string, Page>} */
 const pages = {
 	"": clusterPage, members: membersPage, member: memberPage, services: servicesPage, service: servicePage, instance: instancePage,
-	facts: factsPage, events: eventsPage, gossip: gossipPage, health: gossipPage, // its former address
+	facts: factsPage, maps: mapsPage, events: eventsPage, gossip: gossipPage, health: gossipPage, // its former address
 };
-const links = [["", "Cluster"], ["services", "Services"], ["facts", "KV store"], ["events", "Events"], ["gossip", "Gossip"]];
+const links = [["", "Cluster"], ["services", "Services"], ["facts", "KV store"], ["maps", "Maps"], ["events", "Events"], ["gossip", "Gossip"]];
 
 /** @param {string} id */
 const element = (id) => /** @type {HTMLElement} */ (document.getElementById(id));

@@ -1,0 +1,82 @@
+package browser
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/seal"
+	"github.com/hearsay-gossip/hearsay/shard"
+)
+
+// holdMap starts a program that holds a share of a small map, in the cluster of an agent with --dev.
+func holdMap(t *testing.T, a *agent, name, zone string) (*hearsay.Node, *shard.Map[string]) {
+	t.Helper()
+	cfg := hearsay.LAN()
+	cfg.Name, cfg.Zone, cfg.Bind, cfg.Seeds = name, zone, "127.0.0.1:0", []string{a.gossip}
+	cfg.Ring, cfg.Logger = seal.DevRing("dev"), slog.New(slog.DiscardHandler)
+	node, err := hearsay.Start(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { node.Close() })
+	m, err := shard.Open(t.Context(), node, hostile, shard.Options[string]{Merge: shard.Later[string], MaxBytes: 256 << 10})
+	if err == nil {
+		err = m.WaitSettled(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return node, m
+}
+
+// TestDashboardShowsMaps looks at a map that only programs hold, and whose name would do harm as markup.
+func TestDashboardShowsMaps(t *testing.T) {
+	a := &agent{name: "n1", args: []string{program(t), "agent", "--name", "n1", "--dev", "--dns", "off", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"}}
+	a.start(t)
+	p := open(t, a)
+	p.visit("maps", "No member holds a sharded map")
+
+	_, m := holdMap(t, a, "app-1", "east")
+	holdMap(t, a, "app-2", "north")
+	last, _ := holdMap(t, a, "app-3", "west")
+	p.shows("app-3")
+	p.shows(hostile)
+	p.shows("0 keys · 3 copies")
+
+	const key = "secret/key &"
+	p.wait("a key is located", `(() => {
+		const form = document.querySelector(".locator"), answer = form.nextSibling.textContent;
+		if (!answer.includes("(owner)")) {
+			form.elements.key.value = `+quote(key)+`;
+			if (answer || !form.dataset.isSent) {
+				form.dataset.isSent = "yes";
+				form.requestSubmit();
+			}
+		}
+		return /^Shard \d+: app-\d \(owner\), app-\d/.test(answer);
+	})()`)
+
+	for k := 0; ; k++ {
+		err := m.Put(t.Context(), fmt.Sprint(key, k), strings.Repeat("x", 4000))
+		if errors.Is(err, shard.ErrFull) {
+			break
+		} else if err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.shows("has reached its memory limit of 256 KiB")
+	p.shows("Delete keys, add members")
+	p.wait("a member is marked as full", `document.querySelector(".sharded .states .critical")?.textContent === "full"`)
+	p.lacks("secret")
+
+	last.Close()
+	p.shows("have only 2 of their 3 copies; not running: app-3")
+	p.wait("the member is marked as dead", `document.querySelector(".sharded .states .dead") !== null`)
+	p.accessible("maps")
+	p.visit("", "map-full") // the first page has the problems of programs, too
+	p.blameless()
+}
