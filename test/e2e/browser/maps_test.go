@@ -1,13 +1,17 @@
 package browser
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
+
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
@@ -78,5 +82,32 @@ func TestDashboardShowsMaps(t *testing.T) {
 	p.wait("the member is marked as dead", `document.querySelector(".sharded .states .dead") !== null`)
 	p.accessible("maps")
 	p.visit("", "map-full") // the first page has the problems of programs, too
+	p.blameless()
+}
+
+// A real hand-over may end between two looks, so the page gets a fixed answer.
+func TestDashboardShowsAHandOverAndABusyMember(t *testing.T) {
+	a := &agent{name: "n1", args: []string{program(t), "agent", "--name", "n1", "--dev", "--dns", "off", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"}}
+	a.start(t)
+	p := open(t, a)
+	p.shows("n1 sees 1 live member")
+	answer, err := json.Marshal([]api.MapStatus{{
+		Name: "carts", Summary: "56 of 256 shards are moving", Shards: 256, Moving: 56, Copies: 3, Problems: []api.MapProblem{},
+		Members: []api.MapMember{
+			{Name: "a", ID: "1", State: "serving", Reported: true, Busy: true, Bytes: 1536, MaxBytes: 1 << 30, CallsPerSecond: 1200},
+			{Name: "b", ID: "2", State: "copying", Reported: true, MaxBytes: 1 << 30, Moving: 56},
+			{Name: "c", ID: "3", State: "serving"},
+		},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	do(p, "fix the answer", chromedp.Evaluate[chromedp.Void](`{
+		const real = fetch;
+		window.fetch = async (url, options) => url.endsWith("/maps") ? new Response(`+quote(string(answer))+`) : real(url, options);
+	}`))
+	p.visit("maps", "56 of 256 shards are moving", "200 of 256 shards are in place", "busy", "1.5 KiB of 1 GiB", "1,200", "copying", "Release 0.11")
+	p.wait("the bar shows the progress", `document.querySelector(".handover progress").position === 200 / 256`)
+	p.accessible("hand-over")
 	p.blameless()
 }
