@@ -60,8 +60,11 @@ func TestCallsAreCountedAtTheCallerAndReadsAtTheOwner(t *testing.T) {
 			all[0].Calls[i].Latency = hearsay.Durations{}
 		}
 		want := []hearsay.ShardCallStats{
-			{Call: "get", Succeeded: 3}, {Call: "put", Succeeded: 1, Other: 1}, {Call: "delete", Succeeded: 1, TimedOut: 1},
-			{Call: "update", Succeeded: 1}, {Call: "op", Succeeded: 1},
+			{Call: "get", Succeeded: 3},
+			{Call: "put", Succeeded: 1, Other: 1},
+			{Call: "delete", Succeeded: 1, TimedOut: 1},
+			{Call: "update", Succeeded: 1},
+			{Call: "op", Succeeded: 1},
 		}
 		if !slices.Equal(all[0].Calls, want) {
 			t.Errorf("the calls are %+v", all[0].Calls)

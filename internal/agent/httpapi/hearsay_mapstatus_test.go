@@ -43,8 +43,8 @@ func TestTheStatusOfMapsSaysWhyItFails(t *testing.T) {
 		status int
 		text   string
 	}{
-		"other":               {http.StatusNotFound, string(api.ReasonUnknownMap)},
-		"other/locate?key=k":  {http.StatusNotFound, string(api.ReasonUnknownMap)},
+		"other":                 {http.StatusNotFound, string(api.ReasonUnknownMap)},
+		"other/locate?key=k":    {http.StatusNotFound, string(api.ReasonUnknownMap)},
 		"web/locate":            {http.StatusBadRequest, "key"},
 		"web/locate?key=":       {http.StatusOK, "self"},
 		"web/locate?key=silent": {http.StatusBadGateway, string(api.ReasonUnreachable)},
