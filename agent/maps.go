@@ -21,13 +21,14 @@ func (a *Agent) startMaps() {
 	a.maps = maps.Start(a.node, held)
 }
 
-// closeMaps closes the maps for a stop. It fails only if keys are lost: those on the disk return with the next start.
+// closeMaps closes the maps for a stop. It fails only if keys are lost: those on the disk return with the next start, and
+// an agent in development mode is not expected to keep any without a disk.
 func (a *Agent) closeMaps() error {
 	err := a.maps.Close()
 	if err != nil {
 		a.cfg.Logger.Warn("the node leaves with keys that it could not hand over", "err", err)
 	}
-	if errors.Is(err, shard.ErrLastCopy) && a.cfg.DataDir == "" {
+	if errors.Is(err, shard.ErrLastCopy) && a.cfg.DataDir == "" && a.cfg.Security != Dev {
 		return err
 	}
 	return nil
