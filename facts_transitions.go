@@ -81,6 +81,8 @@ func isTransition(was, e *facts.Entry) bool {
 		return e.Visible() || (e.Deleted() && !e.Lapsed())
 	case e.Visible():
 		return !was.Visible() || was.Dot() != e.Dot()
+	case was.Deleted() && e.Deleted() && !e.Lapsed(): // the node may have missed a value between the two deletions
+		return was.Dot() != e.Dot()
 	}
 	return was.Visible()
 }

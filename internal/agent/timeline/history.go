@@ -76,7 +76,7 @@ func (t *Timeline) versions(key string) []*version {
 var (
 	errNotKept = errors.New("this agent keeps no old values of the key, because no prefix of its setting kv-history matches")
 	errNoValue = errors.New("this agent knows no earlier value of the key")
-	errMissed  = errors.New("this agent has missed the last change of the key; try another agent, or choose a value from hearsay kv history")
+	errMissed  = errors.New("this agent may have missed a value of the key; try the agent that took the last write, or choose a value from hearsay kv history")
 	errLeased  = errors.New("the previous value had a lease, which only its writer can hold; hearsay kv history shows it")
 	errExpired = errors.New("the TTL of the previous value has passed; hearsay kv history shows it")
 )

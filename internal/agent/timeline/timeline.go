@@ -24,6 +24,9 @@ const (
 	savedKept = 128
 	// detailMax is how many bytes of a line of text are kept.
 	detailMax = 200
+	// absenceMin is the least pause of this agent, or delay of a write, after which it may have missed changes. Writers wait
+	// for a member for about a second. With much less, a small error of a clock would look like such a delay.
+	absenceMin = 3 * time.Second
 )
 
 // Entry is a change, or a summary of many. Its JSON form is stored; see files.go.

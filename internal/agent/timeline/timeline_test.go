@@ -23,6 +23,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/frontend/kv"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
 // rig is a cluster of two nodes in virtual time, of which the first has a timeline.
@@ -214,6 +215,78 @@ func TestOnlyTheTruePreviousValueIsOffered(t *testing.T) {
 		time.Sleep(time.Minute)
 		expect("app/brief", "", errExpired)
 	})
+}
+
+// A node that catches up gets only the last write of each key.
+func TestAnAgentThatWasAbsentOffersNoPreviousValue(t *testing.T) {
+	testsize.Medium(t)
+	for name, during := range map[string]func(r *rig, write func()){
+		"stopped": func(r *rig, write func()) {
+			r.stop()
+			check(r.t, r.cluster.Stop(0))
+			time.Sleep(time.Second)
+			write()
+			time.Sleep(10 * time.Millisecond)
+			r.cluster.CutLink(0, 1) // until the timeline follows the node
+			r.cluster.Start(0)
+			go func() {
+				time.Sleep(10 * time.Millisecond)
+				r.cluster.Heal()
+			}()
+			r.start()
+		},
+		"cut off": func(r *rig, write func()) {
+			r.cluster.CutLink(0, 1)
+			write()
+			time.Sleep(time.Minute)
+			r.cluster.Heal()
+		},
+	} {
+		withRig(t, func(r *rig) {
+			other := r.cluster.Node(1).Facts("")
+			write := func(key string, values ...string) { // an empty value deletes the key
+				for _, value := range values {
+					if value != "" {
+						r.put(other, key, value)
+					} else if _, err := other.Delete(r.t.Context(), key); err != nil {
+						r.t.Fatal(err)
+					}
+					time.Sleep(20 * time.Millisecond)
+				}
+			}
+			keys := map[string]struct{ seen, missed []string }{
+				"app/overwritten":   {[]string{"1"}, []string{"2", "3"}},
+				"app/deleted":       {[]string{"1"}, []string{"2", ""}},
+				"app/set-back":      {[]string{"1", "2"}, []string{"3", "2"}},
+				"app/created-again": {[]string{"1", ""}, []string{"2", "3"}},
+				"app/deleted-again": {[]string{"1", ""}, []string{"2", ""}},
+			}
+			for key, c := range keys {
+				write(key, c.seen...)
+			}
+			write("app/untouched", "1", "2")
+			time.Sleep(time.Second)
+			during(r, func() {
+				for key, c := range keys {
+					write(key, c.missed...)
+				}
+			})
+			time.Sleep(2 * time.Minute)
+			write("app/overwritten-later", "1", "2")
+			time.Sleep(time.Second)
+			r.restart()
+			for key := range keys {
+				if got, err := r.previous(key); !errors.Is(err, errMissed) {
+					t.Errorf("%s: before %s: %q, %v", name, key, got, err)
+				}
+			}
+			for _, key := range []string{"app/untouched", "app/overwritten-later"} {
+				if got, err := r.previous(key); got != "1" {
+					t.Errorf("%s: before %s: %q, %v", name, key, got, err)
+				}
+			}
+		})
+	}
 }
 
 func TestLargeValuesPushOutNoPreviousValueOfAnotherKey(t *testing.T) {

@@ -19,6 +19,8 @@ const (
 	versionsMax = 10
 	// valueBytesMax bounds the memory of all old values, where each counts versionOverhead beside its key and its value.
 	valueBytesMax, versionOverhead = 64 << 20, 300
+	// nextUnknown marks a version after which the key may have had values that never reached this agent.
+	nextUnknown = "unknown"
 )
 
 // version is a value that a key has had. Its JSON form is stored.
@@ -33,8 +35,8 @@ type version struct {
 	Member   string    `json:"member,omitempty"`
 	Write    string    `json:"write"`
 	Accessor string    `json:"accessor,omitempty"`
-	// Next is the digest of the value that came after it; empty if the key has had none since. It shows whether this
-	// is still the previous value, or whether a crash or a run without the setting has lost a later one.
+	// Next is the digest of the value that came after it, empty if the key has had none since, or nextUnknown. It shows
+	// whether this is still the previous value, or whether a crash or a run without the setting has lost a later one.
 	Next string `json:"next,omitempty"`
 }
 
@@ -86,24 +88,38 @@ func (s *values) load(files *series, records []*version) {
 }
 
 // note takes a change of a key. old is the value that it replaces; nil if there was none, or if it is not kept.
-func (s *values) note(old *version, c *hearsay.Change) {
+// isLate is the result of [Timeline.isLate].
+func (s *values) note(old *version, c *hearsay.Change, isLate bool) {
 	list, isSet := s.byKey[c.Fact.Key], c.Kind == hearsay.ChangeSet
+	if old == nil && len(list) == 0 {
+		return
+	}
+	var next string
 	switch {
-	case old == nil && isSet && len(list) > 0 && list[len(list)-1].Next == "": // the key is back after a deletion
-		next := *list[len(list)-1]
-		next.Next = digestOf(c.Fact.Value)
-		s.replace(list[len(list)-1], &next)
-		list[len(list)-1] = &next
-	case old == nil:
-	case isSet && string(old.Value) == c.Fact.Value && old.Flags == c.Fact.Flags: // a job that repeats a write pushes nothing out
-	default:
-		if isSet {
-			old.Next = digestOf(c.Fact.Value)
-		}
+	case isLate:
+		next = nextUnknown
+	case isSet:
+		next = digestOf(c.Fact.Value)
+	}
+	// A job that repeats a write pushes nothing out.
+	isRepeated := old != nil && isSet && string(old.Value) == c.Fact.Value && old.Flags == c.Fact.Flags
+	if old != nil && !isRepeated {
 		s.serial++
-		old.Serial = s.serial
+		old.Serial, old.Next = s.serial, next
 		s.replace(nil, old)
 		s.push(old)
+		return
+	}
+	if len(list) == 0 {
+		return
+	}
+	last := list[len(list)-1]
+	isBack := old == nil && isSet && last.Next == "" // after a deletion
+	if isLate || isBack {
+		amended := *last
+		amended.Next = next
+		s.replace(last, &amended)
+		list[len(list)-1] = &amended
 	}
 }
 
