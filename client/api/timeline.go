@@ -59,7 +59,7 @@ const (
 	KindProblemEnded     = "problem-ended"
 	KindAgentStarted     = "agent-started" // First is the last record of the run before
 	KindAgentStopped     = "agent-stopped"
-	KindGap              = "gap" // the entries from First to Time are lost
+	KindGap              = "gap" // entries from First to Time may be missing
 
 	// These summarize changes of several objects. They name a member only if all the changes have the same.
 	KindKeysChanged     = "keys-changed"     // Key is a prefix of all the keys

@@ -31,7 +31,7 @@ type timelineCmd struct {
 func (timelineCmd) Help() string {
 	return "Each agent records the changes of members, services, checks, problems and keys that it sees, and keeps them for a week. " +
 		"It records no values, and summarizes what changes very often. " +
-		"An agent records nothing while it is stopped, so ask another agent about that time.\n\n" +
+		"An agent misses changes while it is stopped or cut off, so ask another agent about that time.\n\n" +
 		"Times are in the local time zone, and in UTC with --json."
 }
 

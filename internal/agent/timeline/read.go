@@ -72,6 +72,7 @@ func (t *Timeline) Read(ctx context.Context, q Query) Result {
 		t.searchFiles(ctx, &s, files)
 	}
 	s.trim()
+	t.markStale(&s.Result)
 	if s.CompleteSince.Before(s.Since) {
 		s.CompleteSince = s.Since
 	}

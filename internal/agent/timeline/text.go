@@ -56,7 +56,7 @@ var sentences = map[string]string{
 	api.KindProblemEnded:     "{who} no longer has the problem {problem}",
 	api.KindAgentStarted:     "This agent has started",
 	api.KindAgentStopped:     "This agent has stopped",
-	api.KindGap:              "The entries of {span} before this time are lost{detail}",
+	api.KindGap:              "Entries of the {span} before this time may be missing{detail}",
 }
 
 // Describe returns the text of an entry. It names nothing but what the fields of the entry have.

@@ -73,6 +73,7 @@ type Timeline struct {
 	unsaved  int      // how many of them, at the end, are not in a file
 	floor    uint64   // tail has all entries with a later revision
 	lost     *Entry   // the gap that dropping unsaved entries has left; nil once that is saved
+	absence  *Entry   // the gap that grows while the node is stale, or nil
 	since    time.Time
 	complete time.Time
 	values   values
