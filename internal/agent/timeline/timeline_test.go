@@ -23,6 +23,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/internal/frontend/kv"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
@@ -412,6 +413,7 @@ func TestAProblemEndsOnlyIfItsMemberSaysSo(t *testing.T) {
 func TestAMemberThatLeavesAndReturnsIsRecorded(t *testing.T) {
 	withRig(t, func(r *rig) {
 		check(r.t, r.cluster.Node(1).Meta().Set(r.t.Context(), "rack", []byte("secret")))
+		check(r.t, r.cluster.Node(1).Meta().Set(r.t.Context(), sharding.CardPrefix+"carts", []byte("internal")))
 		time.Sleep(time.Second)
 		_, err := r.cluster.Node(1).Leave(r.t.Context())
 		check(r.t, err)
