@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
 
@@ -102,13 +103,35 @@ func (t *Timeline) Since(k *services.Check) time.Time {
 		}
 		return time.Time{}
 	}
-	if services.IsMemberCheck(k) {
-		return time.Time{}
-	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if s := t.statuses.byCheck[checkKey{k.Node, k.ID}]; s.describes(k) {
-		return s.Since
+	returned := t.returned[k.Node]
+	if services.IsMemberCheck(k) {
+		return returned
 	}
-	return stamp(notAfter(services.TimeOf(k.Changed), time.Now()))
+	since := stamp(notAfter(services.TimeOf(k.Changed), time.Now()))
+	if s := t.statuses.byCheck[checkKey{k.Node, k.ID}]; s.describes(k) {
+		since = s.Since
+	}
+	if k.Status != services.Critical && returned.After(since) { // it was critical while its node was dead
+		return returned
+	}
+	return since
+}
+
+// noteReturn remembers when a member came back after its death.
+func (t *Timeline) noteReturn(e *hearsay.Event) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	name := e.Member.Name
+	at, hasDied := t.returned[name]
+	isBack := e.Kind == hearsay.Joined || e.Kind == hearsay.Recovered
+	switch {
+	case e.Kind == hearsay.Died:
+		t.returned[name] = time.Time{}
+	case e.Kind == hearsay.Forgotten:
+		delete(t.returned, name)
+	case isBack && hasDied && at.IsZero():
+		t.returned[name] = stamp(e.Time)
+	}
 }

@@ -78,6 +78,7 @@ type Timeline struct {
 	complete time.Time
 	values   values
 	statuses statuses
+	returned map[string]time.Time // by name, when each member that has died came back; zero while it is dead
 
 	noting   sync.Mutex // guards problems; taken before mu
 	problems map[problemKey]api.AgentProblem
@@ -100,6 +101,7 @@ func load(cfg Config) *Timeline {
 		saver:    saver{wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{})},
 		values:   values{prefixes: cfg.Prefixes, byKey: make(map[string][]*version)},
 		statuses: statuses{byCheck: make(map[checkKey]*status)},
+		returned: make(map[string]time.Time),
 	}
 	t.limiter = limiter{buckets: make(map[scope]*bucket), next: t.nextRevision, admit: t.append}
 	if cfg.Dir != "" {

@@ -338,6 +338,39 @@ func TestServicesAndChecksOfAnotherNodeAreRecorded(t *testing.T) {
 	})
 }
 
+func TestACheckPassesOnlySinceItsNodeIsBack(t *testing.T) {
+	withRig(t, func(r *rig) {
+		other, err := catalog.Start(catalog.Config{Node: r.cluster.Node(1), Logger: slog.New(slog.DiscardHandler)})
+		check(r.t, err)
+		defer other.Close()
+		failed := stamp(time.Now())
+		check(r.t, other.Register(catalog.Registration{Service: catalog.Service{Name: "db"}, Checks: []catalog.Definition{
+			{ID: "fine", TTL: time.Hour, Status: catalog.Passing}, {ID: "failed", TTL: time.Hour, Status: catalog.Critical},
+		}}, true))
+		time.Sleep(time.Second)
+		witness := r.cluster.Add() // without it, nobody is declared dead
+		time.Sleep(time.Minute)
+		r.cluster.Partition([]int{0, witness}, []int{1})
+		time.Sleep(2 * time.Minute)
+		healed := stamp(time.Now())
+		r.cluster.Heal()
+		time.Sleep(2 * time.Minute)
+		n, _ := r.own.Node(r.cluster.Node(1).Self().Name)
+		if len(n.Checks) != 3 {
+			r.t.Fatalf("the checks are %v", n.Checks)
+		}
+		for _, k := range n.Checks {
+			since := r.Since(k)
+			if k.ID == "failed" && !since.Equal(failed) {
+				r.t.Errorf("it has failed since %v, want %v", since, failed)
+			}
+			if k.ID != "failed" && since.Before(healed) {
+				r.t.Errorf("%s has passed since %v, but its node was dead until %v", k.ID, since, healed)
+			}
+		}
+	})
+}
+
 func TestAnExternalCheckKeepsItsTimeThroughRegistrationsAndARestart(t *testing.T) {
 	withRig(t, func(r *rig) {
 		register := func(status catalog.Status, output string) {
