@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -18,7 +19,7 @@ const followEvery = 500 * time.Millisecond
 
 type timelineCmd struct {
 	connection
-	Since   string `default:"1h" placeholder:"TIME" help:"Begin at this time: how long ago, such as 20m or 2d, or a time such as 14:05 or '2006-01-02 14:05' (default 1h)."`
+	Since   string `placeholder:"TIME" help:"Begin at this time: how long ago, such as 20m or 2d, or a time such as 14:05 or '2006-01-02 14:05' (default: an hour before the end)."`
 	Until   string `placeholder:"TIME" help:"End at this time (default: now)."`
 	Node    string `placeholder:"NAME" help:"Show only this node, with its services, checks and writes."`
 	Service string `placeholder:"NAME" help:"Show only the service with this name or ID."`
@@ -48,6 +49,8 @@ func (c *timelineCmd) Run(t *terminal) (err error) {
 		return errSince
 	case errUntil != nil:
 		return errUntil
+	case c.Since == "":
+		since = until.hourBefore()
 	case c.Until != "" && until.at.Before(since.at):
 		return usagef("--until %s is before --since %s", c.Until, c.Since)
 	}
@@ -131,6 +134,15 @@ func clock(at time.Time) string { return at.Local().Format(time.DateTime) }
 type moment struct {
 	text string // for the agent, which counts a duration back from its own clock
 	at   time.Time
+}
+
+// hourBefore returns the moment an hour earlier, in the same form. The zero moment is now.
+func (m moment) hourBefore() moment {
+	at := m.at.Add(-time.Hour)
+	if ago, err := time.ParseDuration(cmp.Or(m.text, "0")); err == nil {
+		return moment{(ago + time.Hour).String(), at}
+	}
+	return moment{at.Format(time.RFC3339Nano), at}
 }
 
 // parseMoment reads how long ago something was, or its time. A time of day stands for the last time that it has come.
