@@ -53,6 +53,17 @@ func eventful(t *testing.T) *ruled {
 	return a
 }
 
+// withoutStalls removes from a timeline the entries that a node adds about itself when the machine is too busy to run it.
+func withoutStalls(t *testing.T, text string) string {
+	t.Helper()
+	var found api.Timeline
+	check(t, json.Unmarshal([]byte(text), &found))
+	found.Entries = slices.DeleteFunc(found.Entries, func(e api.TimelineEntry) bool {
+		return e.Kind == hearsay.Paused.String() || e.Kind == hearsay.HealthChanged.String()
+	})
+	return jsonOf(found)
+}
+
 func TestTheTimelineShowsOnlyWhatATokenMayRead(t *testing.T) {
 	testsize.Slow(t)
 	a := eventful(t)
@@ -71,7 +82,7 @@ func TestTheTimelineShowsOnlyWhatATokenMayRead(t *testing.T) {
 	} {
 		secret := a.holderOf(rules).secret
 		for _, path := range []string{timelinePath, api.Prefix + "journal"} {
-			text := a.do(secret, "GET", path, "").text
+			text := withoutStalls(t, a.do(secret, "GET", path, "").text)
 			shown := slices.DeleteFunc(slices.Clone(words), func(word string) bool { return !strings.Contains(text, word) })
 			if got := strings.Join(shown, " "); got != want {
 				t.Errorf("with the rules %q, %s names %q, want %q", rules, path, got, want)

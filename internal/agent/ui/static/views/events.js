@@ -57,7 +57,7 @@ export function eventsPage({ root, cluster, signal }) {
 
 		const none = search.value.trim() ? "No matching events." : cluster.none(["node", "service", "key", "event"], "This agent has recorded no event.");
 		note.textContent = entries.length > 0 ? "" : none;
-		extent.textContent = `Complete since ${clock(completeSince)}${clock(found.since) === clock(completeSince) ? "" : `, with earlier events since ${clock(found.since)}`}.`;
+		extent.textContent = `Complete since ${clock(completeSince)}${found.since === completeSince ? "" : `, with earlier events since ${clock(found.since)}`}.`;
 		older.hidden = !hasMore || limit >= entriesMax;
 		list(rows, [...entries].reverse(), (e) => `${keyOf(e)} ${moodOf(e)}`, (e) => [h("time", { datetime: e.time }, clock(e.time)), withClocks(e.text)], (e) => h("li", { class: moodOf(e) }));
 	};
