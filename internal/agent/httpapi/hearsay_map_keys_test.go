@@ -21,6 +21,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
@@ -391,4 +392,32 @@ func TestTheAuditLogHasNoKeyOfAMap(t *testing.T) {
 	if got, want := auditedPath(api.MapsPath+"m/keys/session/keys/1"), api.MapsPath+"m/keys/"; got != want {
 		t.Errorf("the path is %q, want %q", got, want)
 	}
+}
+
+func TestAReaderOfQuestionsNeitherSeesNorHoldsUpTheRequestsOfMaps(t *testing.T) {
+	withMapAgents(t, 2, 1, maps.Config{}, func(t *testing.T, c *hearsaytest.Cluster, agents []*mapAgent) {
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		all, named := httptest.NewRecorder(), httptest.NewRecorder()
+		var readers sync.WaitGroup
+		for query, w := range map[string]*httptest.ResponseRecorder{"": all, "?topic=" + sharding.StatusTopic("m"): named} {
+			readers.Go(func() {
+				agents[0].server.ServeHTTP(w, from("127.0.0.1:5", "GET", api.Prefix+"questions"+query).WithContext(ctx))
+			})
+		}
+		synctest.Wait()
+
+		fresh, err := shard.Open(ctx, c.Node(1), "fresh", shard.Options[string]{Merge: shard.Later[string]})
+		check(t, err)
+		if err := fresh.WaitSettled(ctx); err != nil {
+			t.Errorf("a new map at another node: %v", err)
+		}
+		for _, topic := range []string{sharding.StatusTopic("m"), "shard/7"} {
+			_, _ = c.Node(1).Request(ctx, c.Node(0).Self().ID, topic, nil) // nobody answers the second
+		}
+		stop()
+		readers.Wait()
+		if text := all.Body.String() + named.Body.String(); strings.Count(text, `"topic"`) != 1 || !strings.Contains(text, `"shard/7"`) {
+			t.Errorf("want only the request of the program:\n%s", text)
+		}
+	})
 }

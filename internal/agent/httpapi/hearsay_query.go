@@ -13,6 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -81,7 +82,7 @@ func tagsOf(all map[string]string) []hearsay.Tag {
 func (h *hearsayQueries) questions(w http.ResponseWriter, r *http.Request) error {
 	topics := r.URL.Query()["topic"]
 	return h.waiters.subscription(w, r, func(ctx context.Context) func(sender) {
-		questions := h.node.Questions(ctx, topics...)
+		questions := h.node.Questions(sharding.HideRequests(ctx), topics...)
 		return func(send sender) {
 			for q := range questions {
 				question := questionOf(&q)
