@@ -16,6 +16,9 @@ func (b *backend) leaveCluster(w http.ResponseWriter, r *http.Request) (api.Leav
 	if err != nil {
 		return api.LeaveReport{}, err
 	}
+	// A client that has timed out repeats its request. That one must not find the maps closed by a hand-over that is about to fail.
+	b.leaveTurn <- struct{}{}
+	defer func() { <-b.leaveTurn }()
 	lasting := context.WithoutCancel(r.Context())
 	reopen, err := b.agent.HandOverMaps(force)
 	if err != nil && !force {

@@ -4,11 +4,17 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/shard"
 )
 
 // lossyAgent leaves without delivering its last writes.
@@ -47,4 +53,36 @@ func TestALeaveOrAReloadThatMayLoseSomethingSucceedsWithAWarning(t *testing.T) {
 			t.Errorf("%s: status %d with the warning %q", tt.path, resp.StatusCode, got)
 		}
 	}
+}
+
+// heirlessAgent has a map whose hand-over fails after a minute. The map is closed meanwhile, so another hand-over finds nothing to do.
+type heirlessAgent struct {
+	Agent
+	isClosed atomic.Bool
+}
+
+func (a *heirlessAgent) HandOverMaps(bool) (reopen func(), err error) {
+	if a.isClosed.Swap(true) {
+		return func() {}, nil
+	}
+	time.Sleep(time.Minute)
+	return func() { a.isClosed.Store(false) }, shard.ErrLastCopy
+}
+
+func TestARepeatedLeaveDoesNotOvertakeAHandOverThatFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake()
+		server := New(Config{Node: f, Agent: &heirlessAgent{Agent: f}, Metrics: http.NotFoundHandler(), Logger: discard})
+		var leaves sync.WaitGroup
+		for range 2 {
+			leaves.Go(func() {
+				w := httptest.NewRecorder()
+				server.ServeHTTP(w, from("127.0.0.1:5", http.MethodPut, "/v1/agent/leave"))
+				if w.Code != http.StatusConflict {
+					t.Errorf("status %d: %s", w.Code, w.Body)
+				}
+			})
+		}
+		leaves.Wait()
+	})
 }
