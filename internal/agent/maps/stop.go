@@ -33,7 +33,7 @@ func (s *Maps) CheckHeirs() (err error) {
 		case state.open == nil:
 			err = errors.Join(err, fmt.Errorf("the files of map %q are still being read, so %w", one.Name, shard.ErrLastCopy))
 		case state.open.Stats().Keys > 0 && !inside.HasHeir(state.open):
-			err = errors.Join(err, fmt.Errorf("no other running agent holds map %q, so %w", one.Name, shard.ErrLastCopy))
+			err = errors.Join(err, fmt.Errorf("no other running agent holds map %q, or only in memory, so %w", one.Name, shard.ErrLastCopy))
 		}
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
 	"github.com/hearsay-gossip/hearsay/shard"
@@ -77,5 +78,20 @@ func TestAHandOverWithoutAnHeirFailsAndKeepsTheKeys(t *testing.T) {
 		}
 		reopen()
 		wantValue(t, c.await(s, nil), "0", "v")
+	})
+}
+
+func TestTheOnlyDiskOfAMapHasNoHeir(t *testing.T) {
+	withoutSecondDisk := func(i int, cfg *hearsay.Config) {
+		if i == 1 {
+			cfg.DataDir = ""
+		}
+	}
+	run(t, hearsaytest.Options{Nodes: 2, Disks: true, Config: withoutSecondDisk}, func(t *testing.T, c cluster) {
+		all := c.holders(2)
+		if err := all[0].CheckHeirs(); !errors.Is(err, shard.ErrLastCopy) {
+			t.Errorf("at the agent with the disk, the check returns %v", err)
+		}
+		must(t, all[1].CheckHeirs())
 	})
 }

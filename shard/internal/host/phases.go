@@ -141,11 +141,13 @@ func (h *Host) CloseForGood(ctx context.Context) error {
 	return h.Close(ctx)
 }
 
-// HasHeir reports whether another reachable member could take this one's keys.
+// HasHeir reports whether another reachable member could take this one's keys. If this member has a disk, that one needs a disk too.
 func (h *Host) HasHeir() bool {
 	v := h.view.Load()
 	for run := range v.Peers {
-		if isHeir(v.Cards[run].Phase) {
+		c := v.Cards[run]
+		isAsDurable := c.Disk != 0 || h.disk == nil
+		if isHeir(c.Phase) && isAsDurable {
 			return true
 		}
 	}
