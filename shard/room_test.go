@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -133,5 +134,42 @@ func TestADiskThatOthersFillRefusesNewDataAndThenCostsOneCopy(t *testing.T) {
 		if problem := maps[2].Stats().DiskProblem; problem != "" {
 			t.Error(problem)
 		}
+	})
+}
+
+func TestALargeDiskThatFillsUpWarnsFirstAndThenSaysWhatItLacks(t *testing.T) {
+	testsize.Medium(t)
+	synctest.Test(t, func(t *testing.T) {
+		const total = 1 << 40
+		var free atomic.Int64
+		free.Store(total)
+		space := func(string) diskspace.Space { return diskspace.Space{Free: free.Load(), Total: total} }
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 1, Disks: true})
+		m, err := shard.Open(t.Context(), c.Node(0), "m", shard.WithSpace(shard.WithShards(shard.Options[string]{Merge: shard.Later[string]}, 8), space))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, step := range []struct {
+			free     int64
+			err      error
+			problems []string
+			reason   string
+		}{
+			{total / 100 * 3, nil, nil, ""},
+			{1200 << 20, nil, []string{"map-nearly-full"}, ""},
+			{900 << 20, shard.ErrFull, []string{"map-full"}, "900 MiB are free, and the maps need 16 MiB for compactions beside 1 GiB for the node"},
+			{1200 << 20, nil, []string{"map-nearly-full"}, ""},
+		} {
+			free.Store(step.free)
+			time.Sleep(time.Second)
+			_ = m.Put(t.Context(), "first", "v") // a member looks at its disk when it writes
+			time.Sleep(10 * time.Second)
+			err := m.Put(t.Context(), fmt.Sprint(i), "v")
+			if stats := m.Stats(); !errors.Is(err, step.err) || !slices.Equal(stats.Problems, step.problems) || !strings.HasSuffix(stats.DiskProblem, step.reason) {
+				t.Errorf("with %d MiB free, a write gets %v, and the problems are %q: %s", step.free>>20, err, stats.Problems, stats.DiskProblem)
+			}
+		}
+		free.Store(total)
+		c.Await("the warning has ended without a write", func() bool { return len(m.Stats().Problems) == 0 })
 	})
 }

@@ -148,6 +148,9 @@ func mapFull(m *sharding.Status) string {
 
 // mapNearlyFull leaves out a cache, which is meant to be full.
 func mapNearlyFull(m *sharding.Status) string {
+	if m.Scarcity != "" && !m.Full {
+		return fmt.Sprintf("the map %q will soon refuse writes, because %s", m.Name, m.Scarcity)
+	}
 	isNear := m.MaxBytes > 0 && float64(m.Bytes) >= float64(m.MaxBytes)*nearlyFull/100
 	return causeIf(isNear && !m.Full && !m.Cache, "the map %q uses more than %d %% of its memory limit of %s", m.Name, nearlyFull, plaintext.Size(m.MaxBytes))
 }

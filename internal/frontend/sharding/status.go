@@ -48,6 +48,7 @@ type Status struct {
 	Bytes, MaxBytes, DiskBytes int64
 	Full                       bool    // it refuses writes that add data
 	Shortage                   string  // set if it does so for lack of disk space
+	Scarcity                   string  // set if it will soon lack disk space
 	CallsPerSecond             float64 // that it has served in the last few seconds
 
 	Owned int // shards

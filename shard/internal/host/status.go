@@ -128,7 +128,7 @@ func (h *Host) inspect() (sharding.Status, hearsay.ShardStats) {
 	}
 	h.eachShard(func(s *shard) { s.inspect(&status, &stats) })
 	if h.disk != nil {
-		status.DiskBytes = h.disk.Size()
+		status.DiskBytes, status.Scarcity = h.disk.Size(), h.disk.Scarcity()
 		if _, err := h.disk.health(); err != nil {
 			status.DiskProblem = err.Error()
 		}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
 )
@@ -23,6 +24,8 @@ import (
 const (
 	// reserveMax is about what the files of a full KV store take. A small disk leaves a quarter of its size. The Helm chart has these figures too.
 	reserveMax = 1 << 30
+	// nearlyShort, in percent, is the use of the disk from which an operator is warned.
+	nearlyShort = 80
 	// measureInterval is how long a store goes without a look at the disk. It counts its own writes meanwhile.
 	measureInterval = 100 * time.Millisecond
 )
@@ -37,8 +40,8 @@ var running struct {
 
 // room is the part of a store that watches the free space.
 type room struct {
-	isShort   atomic.Bool
-	rewritten atomic.Int64 // the data that the present compaction has written
+	scarce    atomic.Pointer[outlook] // the last one if the disk is nearly short or worse, and otherwise nil
+	rewritten atomic.Int64            // the data that the present compaction has written
 
 	// Only the writer uses the following fields.
 	measured time.Time
@@ -59,9 +62,22 @@ func (o outlook) reserve() int64 { return min(o.total/4, reserveMax) }
 // leaves reports whether some bytes would stay free during compactions.
 func (o outlook) leaves(bytes int64) bool { return o.total == 0 || o.free-o.pending >= bytes }
 
-func (o outlook) isShort() bool {
-	slack := o.maps * min(compactSlack, o.total/16)
-	return o.total > 0 && 3*o.data+slack > o.free+o.files-o.reserve()
+// filesMax is how large the files may become before a compaction has ended.
+func (o outlook) filesMax() int64 { return 3*o.data + o.maps*min(compactSlack, o.total/16) }
+
+// needs reports whether the maps and the reserve need more than a percentage of the space that is free or theirs.
+func (o outlook) needs(percent int64) bool {
+	return o.total > 0 && o.filesMax()+o.reserve() > (o.free+o.files)/100*percent
+}
+
+// isShort leaves out a disk that has failed for lack of room, since that holds up no writes.
+func (o outlook) isShort() bool { return o.needs(100) && o.leaves(o.reserve()/2) }
+
+// String tells an operator how much space to free.
+func (o outlook) String() string {
+	free, growth := max(0, o.free), max(0, o.filesMax()-o.files)
+	return fmt.Sprintf("%s are free, and the maps need %s for compactions beside %s for the node",
+		plaintext.Size(free), plaintext.Size(growth), plaintext.Size(o.reserve()))
 }
 
 // shareDisk makes the other stores of the node count this one, until stop is called.
@@ -102,26 +118,44 @@ func (s *Store) look() (o outlook) {
 		s.capacity = space.Free + o.files
 	}
 	o.total, o.free = s.total, s.capacity-o.files
-	s.isShort.Store(o.isShort() && o.leaves(o.reserve()/2)) // a disk that has failed holds up no writes
+	var scarce *outlook
+	if o.needs(nearlyShort) {
+		scarce = new(o)
+	}
+	s.scarce.Store(scarce)
 	return o
 }
 
 // append writes a batch, unless the disk has too little room.
 func (s *Store) append(batch []entry) error {
 	if o := s.look(); !o.leaves(o.reserve() / 2) {
-		return fmt.Errorf("%w in %s, since maps leave %d MiB to the node", errNoRoom, s.cfg.Dir, o.reserve()>>20)
+		return fmt.Errorf("%w in %s: %s", errNoRoom, s.cfg.Dir, o.String())
 	}
 	return s.journal.Append(records(batch))
 }
 
 // IsShort reports whether the disk works, but has no room for more data.
-func (s *Store) IsShort() bool { return s.isShort.Load() }
+func (s *Store) IsShort() bool {
+	o := s.scarce.Load()
+	return o != nil && o.isShort()
+}
 
 // Shortage returns an error if the store is short. It then also has the store look again, since a map that refuses writes may be idle.
 func (s *Store) Shortage() error {
-	if !s.IsShort() {
+	o := s.scarce.Load()
+	if o == nil || !o.isShort() {
 		return nil
 	}
 	pace.Wake(s.wake)
-	return fmt.Errorf("%s has no room for more data: maps need three times their size, and leave up to %d MiB to the node", s.cfg.Dir, reserveMax>>20)
+	return fmt.Errorf("%s has no room for more data: %s", s.cfg.Dir, o)
+}
+
+// Scarcity describes the disk if the store will soon be short, and is otherwise empty. Like Shortage, it has the store look again.
+func (s *Store) Scarcity() string {
+	o := s.scarce.Load()
+	if o == nil || o.needs(100) {
+		return ""
+	}
+	pace.Wake(s.wake)
+	return fmt.Sprintf("%s has little room for more data: %s", s.cfg.Dir, o)
 }
