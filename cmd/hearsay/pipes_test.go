@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -23,7 +24,7 @@ func (p pipeEnd) Write(b []byte) (int, error) { return p(b) }
 func runPiped(t *testing.T, command string, pipe pipeEnd, agent http.HandlerFunc) {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/problems") || strings.HasSuffix(r.URL.Path, "/keys") {
+		if last := path.Base(r.URL.Path); last == "problems" || last == "keys" || last == "maps" {
 			fmt.Fprint(w, "[]")
 			return
 		}
