@@ -36,7 +36,7 @@ func TestDashboard(t *testing.T) {
 	p.visit("facts/config/", hostile)
 	p.visit("facts/config/"+escaped(hostile), "Written by n1")
 	p.accessible("facts")
-	p.visit("member/n1", hostile, "This agent has never suspected this member.")
+	p.visit("member/n1", hostile, "This agent has not suspected this member since its own start.")
 	p.accessible("member")
 	p.visit("gossip", "Packets sent per second")
 	p.accessible("gossip")

@@ -79,7 +79,7 @@ export async function memberPage(place) {
 	cluster.watch("members", signal, show);
 	repeat(2000, signal, async () => {
 		const why = await get(`/v1/hearsay/explain/${first.id}`, signal);
-		note.textContent = why.steps.length === 0 ? "This agent has never suspected this member." : why.dropped > 0 ? `${why.dropped} older events have been discarded.` : "";
+		note.textContent = why.steps.length === 0 ? "This agent has not suspected this member since its own start. For earlier times, see the Events page." : why.dropped > 0 ? `${why.dropped} older events have been discarded.` : "";
 		const told = gather(why.steps);
 		list(story, told, (s) => s.time + s.kind, steps, () => h("li"));
 		story.querySelectorAll("li").forEach((li, i) => {
