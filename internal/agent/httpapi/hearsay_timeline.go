@@ -41,6 +41,7 @@ type timelineFilter struct {
 	timeline.Query
 	node, service, key string
 	words              []string // in lower case
+	self               string   // the name of this agent
 }
 
 func timelineFilterOf(_ http.ResponseWriter, r *http.Request) (*timelineFilter, error) {
@@ -75,7 +76,11 @@ func momentOf(q url.Values, name string, now time.Time) (time.Time, error) {
 // matches reports whether a client wants an entry. A summary of several objects matches if it may include a wanted one.
 func (f *timelineFilter) matches(e *api.TimelineEntry) bool {
 	isOfSeveralNodes := e.Member == "" && (e.Kind == api.KindServicesChanged || e.Kind == api.KindMembersChanged)
-	if f.node != "" && !strings.EqualFold(f.node, e.Member) && !isOfSeveralNodes {
+	node := e.Member
+	if e.Kind == api.KindAgentStarted || e.Kind == api.KindAgentStopped || e.Kind == api.KindGap {
+		node = f.self
+	}
+	if f.node != "" && !strings.EqualFold(f.node, node) && !isOfSeveralNodes {
 		return false
 	}
 	isOfSeveralServices := e.Service == "" && e.Kind == api.KindServicesChanged
@@ -86,7 +91,7 @@ func (f *timelineFilter) matches(e *api.TimelineEntry) bool {
 		return false
 	}
 	e.Text = timeline.Describe(e)
-	text := strings.ToLower(e.Text + " " + e.Kind)
+	text := strings.ToLower(e.Text + " " + e.Kind + " " + node)
 	return !slices.ContainsFunc(f.words, func(word string) bool { return !strings.Contains(text, word) })
 }
 
@@ -124,6 +129,7 @@ func (h *hearsayTimeline) journal(w http.ResponseWriter, r *http.Request, f *tim
 // answer responds with the entries that a filter selects, and some more.
 func (h *hearsayTimeline) answer(w http.ResponseWriter, r *http.Request, f *timelineFilter, more []api.TimelineEntry) error {
 	c := callerOf(r)
+	f.self = h.node.Self().Name
 	// The filter sees only what the client may read. Otherwise the client could use it to test guesses.
 	f.Keep = func(e *timeline.Entry) bool { return h.admit(c, &e.TimelineEntry) && f.matches(&e.TimelineEntry) }
 	found := h.cfg.Timeline.Read(r.Context(), f.Query)

@@ -108,6 +108,8 @@ func TestFiltersOfTheTimelineCombine(t *testing.T) {
 		"service=WEB":               "service-added check-changed",
 		"node=nas":                  "service-added",
 		"node=nas&service=web":      "",
+		"node=self&search=started":  "agent-started",
+		"search=self+started":       "agent-started",
 		"key=color&since=1h":        "key-set",
 		"key=col":                   "",
 		"key=bulk/99":               "keys-changed",
