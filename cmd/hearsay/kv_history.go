@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
@@ -39,6 +40,9 @@ func (c *kvHistoryCmd) Run(t *terminal) error {
 	if h.KeepsValues && !h.ShowsValues {
 		t.warn("values are left out, because old ones need the right to write the key")
 	}
+	if !h.KeepsValues && !c.JSON {
+		fmt.Fprintln(t.stderr, "hearsay: this agent keeps no old values of the key, because no prefix of its setting kv-history matches")
+	}
 	return t.show(c.JSON, h, historyRows(&h))
 }
 
@@ -59,6 +63,8 @@ func historyRows(h *api.KVHistory) [][]string {
 		}
 		if c.Value != nil {
 			value = shown(c.Value)
+		} else if c.Kind == hearsay.ChangeSet.String() {
+			value = "(not kept)"
 		}
 		rows = append(rows, []string{clock(c.Time), change, cmp.Or(c.Writer, "-"), cmp.Or(c.Accessor, "-"), value})
 	}

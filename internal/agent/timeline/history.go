@@ -57,6 +57,13 @@ func (t *Timeline) History(ctx context.Context, key string, present *hearsay.Fac
 	if present != nil {
 		add(t.versionOf(present, t.node.Self().ID)).Current = true
 	}
+	// Of several writes of one value, only the last has a version.
+	for i := len(found.Entries) - 1; i >= 0; i-- {
+		repeated := found.Entries[i].Repeats
+		if earlier, has := byWrite[repeated]; has && repeated != "" {
+			h.Changes[earlier].Value, h.Changes[earlier].Flags = h.Changes[i].Value, h.Changes[i].Flags
+		}
+	}
 	slices.SortStableFunc(h.Changes, func(a, b api.KVChange) int { return a.Time.Compare(b.Time) })
 	return h, found.Problems
 }

@@ -37,6 +37,8 @@ type Entry struct {
 	// Write identifies the write of a key, and Accessor its token.
 	Write    string `json:"write,omitempty"`
 	Accessor string `json:"accessor,omitempty"`
+	// Repeats identifies the write before, if that had the same value. It is set only if the key's old values are kept.
+	Repeats string `json:"repeats,omitempty"`
 }
 
 func (e *Entry) revision() uint64 { return max(e.ID, e.Revision) }

@@ -183,6 +183,24 @@ func TestTheLastTenValuesOutlastARestartButNotTheirPrefix(t *testing.T) {
 	})
 }
 
+func TestARepeatedValueIsShownAtEachOfItsWrites(t *testing.T) {
+	withRig(t, func(r *rig) {
+		want := []string{"good", "bad", "bad", "bad", "good", "good"}
+		r.put(r.facts(), "app/k", want...)
+		r.restart()
+		h, _ := r.History(r.t.Context(), "app/k", r.present("app/k"))
+		got := make([]string, len(h.Changes))
+		for i, c := range h.Changes {
+			if c.Value != nil {
+				got[i] = string(*c.Value)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("the values are %q, want %q", got, want)
+		}
+	})
+}
+
 func TestOnlyTheTruePreviousValueIsOffered(t *testing.T) {
 	withRig(t, func(r *rig) {
 		expect := func(key, want string, wantErr error) {

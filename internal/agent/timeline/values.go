@@ -42,6 +42,11 @@ type version struct {
 
 func (v *version) size() int { return len(v.Key) + len(v.Value) + versionOverhead }
 
+// isRepeatedBy reports whether a change writes the value of a version, which may be nil, again.
+func (v *version) isRepeatedBy(c *hearsay.Change) bool {
+	return v != nil && c.Kind == hearsay.ChangeSet && string(v.Value) == c.Fact.Value && v.Flags == c.Fact.Flags
+}
+
 func digestOf(value string) string {
 	sum := sha256.Sum256([]byte(value))
 	return hex.EncodeToString(sum[:8])
@@ -101,9 +106,7 @@ func (s *values) note(old *version, c *hearsay.Change, isLate bool) {
 	case isSet:
 		next = digestOf(c.Fact.Value)
 	}
-	// A job that repeats a write pushes nothing out.
-	isRepeated := old != nil && isSet && string(old.Value) == c.Fact.Value && old.Flags == c.Fact.Flags
-	if old != nil && !isRepeated {
+	if old != nil && !old.isRepeatedBy(c) { // a job that repeats a write pushes nothing out
 		s.serial++
 		old.Serial, old.Next = s.serial, next
 		s.replace(nil, old)
