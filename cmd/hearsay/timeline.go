@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
 )
@@ -36,14 +38,29 @@ func (timelineCmd) Help() string {
 		"Times are in the local time zone, and in UTC with --json."
 }
 
+// Validate refuses a repeated filter, of which only the last would count.
+func (*timelineCmd) Validate(parsed *kong.Context) error {
+	given := make(map[string]bool)
+	for _, p := range parsed.Path {
+		if p.Flag == nil || !slices.Contains([]string{"node", "service", "key"}, p.Flag.Name) {
+			continue
+		}
+		if given[p.Flag.Name] {
+			return fmt.Errorf("--%[1]s is repeated; choose one %[1]s at a time", p.Flag.Name)
+		}
+		given[p.Flag.Name] = true
+	}
+	return nil
+}
+
 func (c *timelineCmd) Run(t *terminal) (err error) {
 	if c.Follow && c.Until != "" {
 		return usagef("--follow cannot be combined with --until")
 	}
 	o := client.TimelineOptions{Node: c.Node, Service: c.Service, Key: c.Key}
 	now := time.Now()
-	since, errSince := parseMoment("since", c.Since, now)
-	until, errUntil := parseMoment("until", c.Until, now)
+	since, errSince := parseMoment("since", c.Since, now, time.Time{})
+	until, errUntil := parseMoment("until", c.Until, now, since.at)
 	switch {
 	case errSince != nil:
 		return errSince
@@ -54,7 +71,7 @@ func (c *timelineCmd) Run(t *terminal) (err error) {
 	case c.Until != "" && until.at.Before(since.at):
 		return usagef("--until %s is before --since %s", c.Until, c.Since)
 	}
-	o.Since, o.Until = since.text, until.text
+	o.Since, o.Until = since.text, until.endOfSecond()
 	if c.Follow {
 		return c.follow(t, o)
 	}
@@ -67,6 +84,9 @@ func (c *timelineCmd) Run(t *terminal) (err error) {
 		return printJSON(t.stdout, found)
 	}
 	printExtent(t, found.Since, found.CompleteSince)
+	if len(found.Entries) == 0 {
+		fmt.Fprintln(t.stderr, "hearsay: no entry matches; use --since to look further back")
+	}
 	return c.print(t, found.Entries)
 }
 
@@ -145,8 +165,17 @@ func (m moment) hourBefore() moment {
 	return moment{at.Format(time.RFC3339Nano), at}
 }
 
+// endOfSecond returns the text for --until. Times are printed in whole seconds, so such a time includes all of its second.
+func (m moment) endOfSecond() string {
+	if at, err := time.Parse(time.RFC3339, m.text); err == nil && at.Nanosecond() == 0 {
+		return at.Add(time.Second - time.Millisecond).Format(time.RFC3339Nano)
+	}
+	return m.text
+}
+
 // parseMoment reads how long ago something was, or its time. A time of day stands for the last time that it has come.
-func parseMoment(flag, text string, now time.Time) (moment, error) {
+// If that was yesterday and before the earliest time that makes sense, it stands for today.
+func parseMoment(flag, text string, now, earliest time.Time) (moment, error) {
 	if text == "" {
 		return moment{}, nil
 	}
@@ -166,8 +195,8 @@ func parseMoment(flag, text string, now time.Time) (moment, error) {
 		}
 		if !strings.Contains(layout, "2006") {
 			at = time.Date(now.Year(), now.Month(), now.Day(), at.Hour(), at.Minute(), at.Second(), 0, now.Location())
-			if at.After(now) {
-				at = at.AddDate(0, 0, -1)
+			if yesterday := at.AddDate(0, 0, -1); at.After(now) && !yesterday.Before(earliest) {
+				at = yesterday
 			}
 		}
 		return moment{at.Format(time.RFC3339Nano), at}, nil
