@@ -33,7 +33,13 @@ func (s surface) AwaitOtherCopy(ctx context.Context) (resume func(), err error) 
 	if err := s.awaitOtherDisk(ctx); err != nil {
 		return nil, err
 	}
-	return door.Inside.AwaitOtherCopy(ctx, s.node)
+	resume, err = door.Inside.AwaitOtherCopy(ctx, s.node)
+	if err != nil && !s.hasPeers() { // the maps have not been checked, and --force would abandon them too
+		if errMaps := s.maps.CheckHeirs(); errMaps != nil {
+			err = fmt.Errorf("%w; %w", err, errMaps)
+		}
+	}
+	return resume, err
 }
 
 // awaitOtherDisk returns [hearsay.ErrUndelivered] if the agent has a disk and peers, and no peer saves a new record. This agent's
