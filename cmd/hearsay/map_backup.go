@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -10,8 +9,6 @@ import (
 	"os"
 	"strings"
 	"time"
-
-	"github.com/klauspost/compress/gzip"
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
@@ -150,15 +147,9 @@ func (c *mapRestoreCmd) Run(t *terminal) error {
 
 // each calls a function with the entries of a backup that have the prefix.
 func (c *mapRestoreCmd) each(from io.Reader, do func(shard.Entry[[]byte]) error) error {
-	const gzipMagic = "\x1f\x8b"
-	buffered := bufio.NewReader(from)
-	from = buffered
-	if begin, _ := buffered.Peek(len(gzipMagic)); string(begin) == gzipMagic { // a later read reports the error
-		unpacked, err := gzip.NewReader(buffered)
-		if err != nil {
-			return err
-		}
-		from = unpacked
+	from, err := maps.Unpack(from)
+	if err != nil {
+		return err
 	}
 	prefix := *cmp.Or(c.Prefix, new(""))
 	return maps.ReadBackup(from, func(e shard.Entry[[]byte]) error {

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
@@ -149,11 +150,14 @@ func TestABadRequestForAMapChangesNothing(t *testing.T) {
 		a := agents[0]
 		largest := strings.Repeat("x", shard.ValueMax)
 		a.put("k", largest)
-		for _, path := range []string{"keys", "keys/", "keys/k?ttl=", "keys/k?ttl=0", "keys/k?ttl=-1s", "keys/k?ttl=30", "keys/k?cas=1", "keys/" + strings.Repeat("k", shard.KeyMax+1), "restore"} {
+		for _, path := range []string{"keys", "keys/", "keys/k?ttl=", "keys/k?ttl=0", "keys/k?ttl=-1s", "keys/k?ttl=30", "keys/k?ttl=1s;", "keys/k?ttl=1s%", "keys/k?cas=1", "keys/" + strings.Repeat("k", shard.KeyMax+1), "restore"} {
 			a.want(400, "PUT", path, "new")
 		}
 		a.want(400, "PUT", "keys/k", "new", "If-Match", "")
-		a.want(400, "DELETE", "keys/k?recurse", "")
+		if w := a.want(400, "DELETE", "keys/k?recurse", ""); !strings.Contains(w.Body.String(), "there are none") {
+			a.t.Error(w.Body)
+		}
+		a.want(400, "GET", "keys?prefix=100%", "")
 		a.want(400, "GET", "keys?prefx=k", "")
 		a.want(413, "PUT", "keys/k", largest+"x")
 		a.has("k", largest)
@@ -336,6 +340,18 @@ func TestABackupOfAMapIsRestored(t *testing.T) {
 		a.has("other", "kept")
 		if got := a.has("brief", "b").Expires; !got.Equal(expires) {
 			t.Errorf("the key expires at %v, want %v", got, expires)
+		}
+		var packed bytes.Buffer
+		packer := gzip.NewWriter(&packed)
+		_, err := packer.Write(file.Bytes())
+		check(t, errors.Join(err, packer.Close()))
+		a.put("0", "changed")
+		a.want(200, "PUT", "restore", packed.String())
+		a.has("0", large)
+		for _, wrong := range []string{"other", "\x1f\x8bother", file.String()[:100]} {
+			if w := a.want(400, "PUT", "restore", wrong); strings.Contains(w.Body.String(), "uncertain") {
+				t.Error(w.Body)
+			}
 		}
 		if w := a.want(400, "PUT", "restore", file.String()[:file.Len()-1]); !strings.Contains(w.Body.String(), `"uncertain":true`) {
 			t.Error(w.Body)

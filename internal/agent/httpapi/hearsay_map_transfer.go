@@ -2,8 +2,10 @@ package httpapi
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 
@@ -88,10 +90,29 @@ func (w *notingWriter) Write(b []byte) (int, error) {
 
 // restore writes the keys of the backup in the body while it reads that.
 func (*hearsayMapKeys) restore(w http.ResponseWriter, r *http.Request, m maps.Map) error {
-	if err := m.Restore(r.Context(), r.Body); err != nil {
+	file, err := openMapBackup(r.Body)
+	if err != nil {
+		return badRequest(err.Error())
+	}
+	if err := m.Restore(r.Context(), file); err != nil {
 		return partialRestore{err}
 	}
 	return ok(w, struct{}{})
+}
+
+// openMapBackup unpacks a backup if it is compressed, and verifies it up to its first key. So the wrong file is known to change nothing.
+func openMapBackup(body io.Reader) (io.Reader, error) {
+	file, err := maps.Unpack(body)
+	if err != nil {
+		return nil, err
+	}
+	var begin bytes.Buffer
+	errFirstKey := errors.New("the backup has a key")
+	err = maps.ReadBackup(io.TeeReader(file, &begin), func(shard.Entry[[]byte]) error { return errFirstKey })
+	if err != nil && !errors.Is(err, errFirstKey) {
+		return nil, err
+	}
+	return io.MultiReader(&begin, file), nil
 }
 
 // partialRestore is the error of a restore, whose text says how many keys it has written.

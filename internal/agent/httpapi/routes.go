@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/pprof"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -129,7 +130,10 @@ func (s *Server) handle(e *endpoint, w http.ResponseWriter, r *http.Request) err
 			return err
 		}
 	}
-	q := r.URL.Query()
+	q, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil && strings.HasPrefix(r.URL.Path, api.Prefix) { // a filter or a TTL would otherwise be dropped
+		return badRequest("the query of the URL is malformed: " + err.Error())
+	}
 	if err := s.checkPlaces(e, r, q); err != nil {
 		return err
 	}
