@@ -62,7 +62,7 @@ func TestAnEmbeddedNodeNamesDeadMembersAndCountsRequests(t *testing.T) {
 	}
 	common := []string{`",member="c"} 1`, `hearsay_requests_total{result="answered"} 2`, `hearsay_requests_total{result="no_handler"} 1`, "hearsay_request_seconds_count 2"}
 	for page, lines := range map[string][]string{
-		get(t, bare):  common,
+		get(t, bare): common,
 		get(t, whole): append(common, `hearsay_agent_info{cluster_id="`+ring.Cluster().String()+`",dc="",member="a"} 1`, `sealed="true"`, "hearsay_members_replaced 0", "hearsay_data_age_seconds ",
 			`hearsay_problem{code="disk-failing",severity="critical"} 0`),
 	} {
