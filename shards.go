@@ -96,7 +96,7 @@ func (inside) AddShard(n *Node, added openMap) (remove func()) {
 func (inside) ShardSite(n *Node) sharding.Site {
 	site := sharding.Site{
 		Owner: snapshot.Identity{Cluster: n.cluster, Node: n.id}, ForgetAfter: n.shards.forgetAfter,
-		Started: time.Now().Add(-time.Duration(driverOf(n).Now())), IsRetired: n.isRetired, IsBootstrapped: n.bootstrapped.Load,
+		Started: time.Now().Add(-time.Duration(driverOf(n).Now())), IsRetired: n.isRetired,
 	}
 	if n.disk != nil {
 		site.DataDir, site.Lineage = n.disk.dir.Path(), n.disk.dir.State.Lineage()

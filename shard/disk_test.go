@@ -190,10 +190,13 @@ func TestAbsentHolderIsGivenUp(t *testing.T) {
 		},
 		"replaced":  func(f *fleet) { f.Add() },
 		"forgotten": func(*fleet) { time.Sleep(10 * time.Minute) },
-		"after Bootstrap": func(f *fleet) {
+		"retired, and not by Bootstrap": func(f *fleet) {
 			if err := f.Node(0).Bootstrap(f.t.Context()); err != nil {
 				f.t.Fatal(err)
 			}
+			time.Sleep(5 * time.Second)
+			f.expectUnavailable(0, "k", 1)
+			f.retire(0, 1)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -26,8 +26,6 @@ type Site struct {
 	ForgetAfter time.Duration
 	// IsRetired reports whether an operator has retired a member, at any node, since that member began an epoch.
 	IsRetired func(id member.NodeID, epoch uint64) bool
-	// IsBootstrapped reports whether an operator has told the node to go on without the members that it lacks.
-	IsBootstrapped func() bool
 }
 
 // Access says whether agents may serve the keys of a map to their clients.

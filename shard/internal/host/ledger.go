@@ -203,8 +203,7 @@ func (l *ledger) isGone(absent holders.Holder) bool {
 	case isRunning:
 		return false
 	}
-	isReplaced := m.Standing == member.Replaced || (hasNamesake && namesake.ID != absent.ID && namesake.State == member.Alive)
-	return isReplaced || (absent.Unseen && h.site.IsBootstrapped())
+	return m.Standing == member.Replaced || (hasNamesake && namesake.ID != absent.ID && namesake.State == member.Alive)
 }
 
 // isOutdated reports whether goOn would change the list.
