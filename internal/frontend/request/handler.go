@@ -78,8 +78,11 @@ func sizeOf(q *view.Question) int { return len(q.Topic) + len(q.Payload) }
 
 func (h *Handler) limit() int { return h.throttle.limit(h.Limit) }
 
-func (h *Handler) wants(topic string) bool {
-	return (h.Topic == "" || h.Topic == topic) && h.Context.Err() == nil
+func (h *Handler) wants(q *view.Question) bool {
+	if h.Topic == "" {
+		return !IsOfMap(q) && h.Context.Err() == nil
+	}
+	return h.Topic == q.Topic && h.Context.Err() == nil
 }
 
 // Add adds a handler.
@@ -100,7 +103,7 @@ func (t *Table) HasHandlers() bool { return len(t.handlers) > 0 }
 // OfferQuery gives a query to the handlers that take it.
 func (t *Table) OfferQuery(q view.Question) {
 	for _, h := range t.handlers {
-		if h.Queries && h.wants(q.Topic) {
+		if h.Queries && h.wants(&q) {
 			t.admit(t.Now(), h, &Job{Question: q})
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/internal/frontend/outgoing"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -45,6 +46,12 @@ func (id ID) compare(other ID) int {
 // IDOf returns the ID of a question, and whether the question is a request. Otherwise it is a query.
 func IDOf(q *view.Question) (ID, bool) {
 	return ID{q.AskerID, member.Epoch(q.Epoch), q.Seq}, q.Seq > wire.DirectSeq
+}
+
+// IsOfMap reports whether a question is a request on the topic of a sharded map; see [sharding.IsTopic].
+func IsOfMap(q *view.Question) bool {
+	_, isRequest := IDOf(q)
+	return isRequest && sharding.IsTopic(q.Topic)
 }
 
 // served is a request of a member.
@@ -109,7 +116,7 @@ func (t *Table) offer(now core.Time, s *served, q *view.Question) bool {
 	taken, full := t.Offer(*q)
 	for _, h := range t.handlers {
 		switch {
-		case !h.wants(q.Topic):
+		case !h.wants(q):
 		case t.admit(now, h, &Job{Question: *q, request: s}):
 			s.isOwed = s.isOwed && !h.OwesNothing
 			taken++
