@@ -145,17 +145,22 @@ func (c *mapPutCmd) Run(t *terminal) error {
 type mapDeleteCmd struct {
 	connection
 	Recurse bool `xor:"condition" help:"Delete all keys that begin with KEY, and print how many there were."`
+	All     bool `xor:"condition" help:"Delete all keys of the map, and print how many there were."`
 	ifMatch
 	namedMap
-	Key string `arg:""`
+	Key string `arg:"" optional:""`
 }
 
 func (c *mapDeleteCmd) Run(t *terminal) error {
 	terms, err := c.terms()
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
-	}
-	if c.Recurse {
+	case c.All && c.Key != "":
+		return usagef("--all takes no key; to delete the keys with a prefix, use --recurse")
+	case !c.All && c.Key == "": // an unset variable must not clear the map
+		return usagef("the key is empty; to delete all keys of the map, use --all")
+	case c.All || c.Recurse:
 		return c.deleteBelow(t)
 	}
 	return unanswered(c.do(t, func(ctx context.Context, cl *client.Client) error { return cl.Map(c.Name).Delete(ctx, c.Key, terms) }))
