@@ -286,6 +286,55 @@ func TestAMapWithoutRunningMembersIsDown(t *testing.T) {
 	})
 }
 
+func TestAMapWhoseMembersHaveAllStoppedIsDownUntilTheyAreRetired(t *testing.T) {
+	withCluster(t, 2, true, shard.Options[string]{}, func(t *testing.T, c *cluster) {
+		down := func() []string {
+			time.Sleep(10 * time.Second)
+			return Down(c.Node(0), c.Node(0).Stats().Down)
+		}
+		c.fill(20, 10)
+		if causes := down(); len(causes) > 0 {
+			t.Errorf("while all run: %q", causes)
+		}
+		if err := c.Stop(3); err != nil {
+			t.Fatal(err)
+		}
+		if causes := down(); len(causes) > 0 {
+			t.Errorf("with one member left: %q", causes)
+		}
+		if err := c.Stop(4); err != nil {
+			t.Fatal(err)
+		}
+		want := `no member of the map "carts" is running; missing: n3, n4`
+		if causes := down(); !slices.Equal(causes, []string{want}) {
+			t.Errorf("after both have stopped: %q", causes)
+		}
+		if s := c.status(); s.Settled || states(s) != "n3 stopped, n4 stopped" || len(s.Problems) != 1 {
+			t.Errorf("after both have stopped: %+v", s)
+		}
+		if err := errors.Join(c.Node(1).Retire(t.Context(), "n3"), c.Node(1).Retire(t.Context(), "n4")); err != nil {
+			t.Fatal(err)
+		}
+		if causes := down(); len(causes) > 0 {
+			t.Errorf("after both were retired: %q", causes)
+		}
+	})
+}
+
+func TestAMapThatARunningMemberHasClosedIsNotDown(t *testing.T) {
+	withCluster(t, 2, true, shard.Options[string]{}, func(t *testing.T, c *cluster) {
+		c.fill(20, 10)
+		time.Sleep(10 * time.Second)
+		if err := errors.Join(c.Stop(3), c.at(4).Close(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		if causes := Down(c.Node(0), c.Node(0).Stats().Down); len(causes) > 0 {
+			t.Errorf("%q", causes)
+		}
+	})
+}
+
 func TestAHandOverShowsItsProgress(t *testing.T) {
 	withCluster(t, 3, true, shard.Options[string]{}, func(t *testing.T, c *cluster) {
 		c.fill(300, 10)

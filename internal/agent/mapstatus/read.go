@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -33,7 +34,7 @@ var (
 	ErrNoAnswer = errors.New("cannot locate the key")
 )
 
-// holder is a member with a card of a map.
+// holder is a member of a map.
 type holder struct {
 	hearsay.Member
 	card   sharding.Card
@@ -62,9 +63,43 @@ func holdersAmong(node *hearsay.Node, members []hearsay.Member) map[string][]hol
 	return all
 }
 
-// Down describes the maps of which all members are dead. down are the members that the node misses.
+// stoppedHolders returns the members that have left the cluster with files of a map, by the name of the map. It leaves out a map if
+// a member with its files is running, because that member either serves the map or has been told to close it.
+func stoppedHolders(node *hearsay.Node) map[string][]holder {
+	all := map[string][]holder{}
+	runningFolder := "" // the facts of a map share a folder, so most need no decoding
+	for fact := range door.ShardFacts(node).All() {
+		folder, _, _ := strings.Cut(fact.Key, "/")
+		var held sharding.HolderFact
+		if folder == runningFolder || json.Unmarshal([]byte(fact.Value), &held) != nil || held.Disk == 0 {
+			continue
+		}
+		m, listed := node.LookupID(held.ID)
+		isKnown := slices.ContainsFunc(all[held.Map], func(h holder) bool { return h.ID == m.ID }) // from an earlier disk
+		switch {
+		case !listed || isKnown:
+		case m.Live():
+			runningFolder = folder
+			delete(all, held.Map)
+		case isExpectedBack(node, &m):
+			all[held.Map] = append(all[held.Map], holder{Member: m})
+		}
+	}
+	return all
+}
+
+// isExpectedBack reports whether a member has left, and maps have not given it up.
+func isExpectedBack(node *hearsay.Node, m *hearsay.Member) bool {
+	if m.State != member.Left || m.Lapsed || m.Standing == member.Replaced {
+		return false
+	}
+	return !door.Inside.ShardSite(node).IsRetired(m.ID, m.Epoch)
+}
+
+// Down describes the maps of which all members are dead or have stopped. down are the members that the node misses.
 func Down(node *hearsay.Node, down []hearsay.Member) (causes []string) {
-	if len(down) == 0 || len(holdersAmong(node, down)) == 0 { // which spares most agents a pass over all metadata
+	hasDeadHolders := len(down) > 0 && len(holdersAmong(node, down)) > 0
+	if !hasDeadHolders && len(stoppedHolders(node)) == 0 { // which spares most agents a pass over all metadata
 		return nil
 	}
 	for name, holders := range (Reader{Node: node}).holders() {
@@ -94,7 +129,7 @@ type Reader struct {
 	Opening func() []string
 }
 
-// holders also finds the maps of the node itself that have not begun, and so have no card yet.
+// holders also finds the maps that have no card: those of the node itself that have not begun, and those whose members have all stopped.
 func (r Reader) holders() map[string][]holder {
 	all := holdersAmong(r.Node, r.Node.Members())
 	var owns []sharding.Status
@@ -106,6 +141,11 @@ func (r Reader) holders() map[string][]holder {
 	for _, own := range append(owns, door.Inside.MapStatuses(r.Node)...) {
 		others := slices.DeleteFunc(all[own.Name], func(h holder) bool { return h.Self })
 		all[own.Name] = append(others, holder{Member: r.Node.Self(), card: sharding.Card{Phase: own.Phase, Protocol: 1}, status: &own})
+	}
+	for name, stopped := range stoppedHolders(r.Node) {
+		if !slices.ContainsFunc(all[name], func(h holder) bool { return h.Live() }) { // a running member names the absent ones itself
+			all[name] = append(all[name], stopped...)
+		}
 	}
 	return all
 }

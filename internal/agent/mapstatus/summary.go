@@ -106,8 +106,10 @@ func rowOf(h *holder) api.MapMember {
 		m.Reported, m.Full, m.Keys, m.Owned = true, s.Full, s.Keys, s.Owned
 		m.Bytes, m.MaxBytes, m.DiskBytes = s.Bytes, s.MaxBytes, s.DiskBytes
 		m.CallsPerSecond = math.Round(s.CallsPerSecond)
-	case !h.Live():
+	case h.State == member.Dead:
 		m.State = "dead"
+	case !h.Live():
+		m.State = "stopped"
 	case h.isSilent():
 		m.State = "silent"
 	}

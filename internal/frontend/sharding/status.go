@@ -9,6 +9,14 @@ type Card struct {
 	Protocol int // 0 in release 0.11, which answers no request for its [Status]
 }
 
+// HolderFact has those fields of a fact in [Namespace] that nodes outside the map read. The fact says that a member has keys of the
+// map. Unlike a card, it stays when the member leaves.
+type HolderFact struct {
+	Map  string
+	ID   member.NodeID
+	Disk uint64 // 0 if the member has no files
+}
+
 // Phase is how far a member has come. It has the numbers of the map's protocol.
 type Phase uint8
 

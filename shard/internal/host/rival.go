@@ -14,9 +14,10 @@ import (
 // ErrTaken is the error of that name in package shard.
 var ErrTaken = errors.New("agents and programs cannot hold the same map")
 
-// holderFact is the value of a holder's fact.
+// holderFact is the value of a holder's fact. Nodes outside the map read it as a sharding.HolderFact.
 type holderFact struct {
 	holders.Holder
+	Map   string
 	Agent bool `json:",omitzero"`
 }
 
