@@ -42,6 +42,7 @@ func (a *Agent) startDoctor(node *hearsay.Config) {
 		Seeds:         func(ctx context.Context) []doctor.Seed { return resolveSeeds(ctx, resolver, *a.seeds.Load(), false) },
 		Problems:      func() []api.AgentProblem { return a.listProblems(true) },
 		InMaintenance: a.inMaintenance(),
+		Ready:         a.node.Ready,
 		Ended:         a.endedProblems, Recheck: a.recheck, Etcd: a.examineEtcd, OldEtcd: a.oldEtcdVersions,
 	}
 	if a.keys != nil {

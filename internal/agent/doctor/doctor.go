@@ -55,6 +55,8 @@ type Doctor struct {
 	Problems func() []api.AgentProblem    // of all agents
 	Keys     func() rotation.Status       // nil if traffic is plaintext
 	Ended    func() []api.EndedProblem    // may be nil
+	// Ready returns why the node is not ready. It may be nil.
+	Ready func() error
 	// InMaintenance returns the reasons of the members in maintenance mode. It may be nil.
 	InMaintenance func() map[member.NodeID]string
 	// Recheck returns why the next start of this agent would fail. It may be nil.
@@ -70,6 +72,7 @@ type Doctor struct {
 func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 	bounded, cancel := context.WithTimeout(ctx, timeMax)
 	defer cancel()
+	unready := d.readinessFindings() // before the members are read
 	members, expelled := d.splitExpelled(listed(d.Node.Members()))
 	sample := drawSample(members, d.Problems(), rand.Shuffle)
 	var seeds []api.Finding
@@ -93,6 +96,9 @@ func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 	}
 	reported := problemFindings(withoutRepeats(d.Problems(), findings))
 	findings = slices.Concat(findings, versionFindings(d.versions(members)), silentFindings(silent, links), reported)
+	if len(findings) == 0 { // another finding is usually the cause of the wait
+		findings = unready
+	}
 
 	notes := slices.Concat(d.maintenanceNotes(members), seedNotes, etcdNotes(reports))
 	if len(sample) < len(members) {
@@ -106,6 +112,22 @@ func (d *Doctor) Diagnose(ctx context.Context) (api.Diagnosis, error) {
 		diagnosis.Ended = d.Ended()
 	}
 	return diagnosis, nil
+}
+
+// readinessFindings says if this agent is not ready. It may then know only a part of its cluster.
+func (d *Doctor) readinessFindings() []api.Finding {
+	if d.Ready == nil {
+		return nil
+	}
+	err := d.Ready()
+	if err == nil {
+		return nil
+	}
+	return []api.Finding{{
+		Code:   api.FindingNotTried,
+		Cause:  fmt.Sprintf("this agent is not ready, so it may not know all members (%v)", err),
+		Remedy: "Wait until it is ready, and run hearsay doctor again.",
+	}}
 }
 
 // NewDiagnosis returns a diagnosis whose lists are not nil.

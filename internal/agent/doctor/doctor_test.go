@@ -128,6 +128,16 @@ func TestEachFaultIsOneFindingWithItsDirection(t *testing.T) {
 	})
 }
 
+func TestAnAgentThatIsNotReadyDoesNotCallItsClusterHealthy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, "v1", "v1")
+		c.doctors[0].Ready = func() error { return errors.New("it is syncing") }
+		want(t, c.diagnose(t).Findings, "not-tried: this agent is not ready, so it may not know all members (it is syncing)")
+		c.doctors[0].Ready = c.nodes[0].Ready
+		want(t, c.diagnose(t).Findings)
+	})
+}
+
 func TestWhatWasNotTriedIsSaid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "v1", "v1", "old", "")
