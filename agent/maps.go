@@ -21,6 +21,15 @@ func (a *Agent) startMaps() {
 	a.maps = maps.Start(a.node, held)
 }
 
+// mapsNotHeld returns why the agent does not hold some maps of its settings, by their names.
+func (a *Agent) mapsNotHeld() map[string]string {
+	causes := map[string]string{}
+	for _, f := range a.maps.Faults() {
+		causes[f.Name] = fmt.Sprintf("this agent does not hold the map %q: %v", f.Name, f.Err)
+	}
+	return causes
+}
+
 // closeMaps closes the maps for a stop. It fails only if keys are lost: those on the disk return with the next start, and
 // an agent in development mode is not expected to keep any without a disk.
 func (a *Agent) closeMaps() error {

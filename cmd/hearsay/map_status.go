@@ -88,6 +88,7 @@ func (c *mapStatusCmd) awaitSettled(t *terminal) ([]api.MapStatus, error) {
 	}
 	for last := "the agent has not answered"; ; {
 		all, err := ask(t, &c.connection, c.readWhole)
+		err = cmp.Or(err, notHeld(all))
 		obstacle := unsettled(all)
 		switch {
 		case err == nil && obstacle == "":
@@ -126,6 +127,18 @@ func mayPass(err error) bool {
 	reason := client.ReasonOf(err)
 	return reason == api.ReasonUnknownMap || reason == api.ReasonNotReady ||
 		errors.Is(err, errMapsIncomplete) || errors.Is(err, errLate) || errors.Is(err, client.ErrUnavailable)
+}
+
+// notHeld returns an error if the agent has failed to take its share of a map. No wait would end that.
+func notHeld(all []api.MapStatus) error {
+	for i := range all {
+		for _, p := range all[i].Problems {
+			if p.Code == api.ProblemMapNotHeld {
+				return fmt.Errorf("%s: %s", p.Code, p.Cause)
+			}
+		}
+	}
+	return nil
 }
 
 // unsettled describes the maps that are not settled. It is empty if there are none.

@@ -39,7 +39,12 @@ type holder struct {
 	hearsay.Member
 	card   sharding.Card
 	status *sharding.Status // nil unless it has answered
+	// failure says why the agent itself does not hold a map of its settings. It is empty for all other holders.
+	failure string
 }
+
+// Live reports whether the member runs, and may have the map open.
+func (h *holder) Live() bool { return h.Member.Live() && h.failure == "" }
 
 func (h *holder) canAnswer() bool { return h.Live() && h.card.Protocol > 0 }
 
@@ -127,11 +132,18 @@ type Reader struct {
 	Node *hearsay.Node
 	// Opening returns the maps whose files the agent is still reading. It may be nil.
 	Opening func() []string
+	// NotHeld returns why the agent does not hold some maps of its settings, by their names. It may be nil.
+	NotHeld func() map[string]string
 }
 
-// holders also finds the maps that have no card: those of the node itself that have not begun, and those whose members have all stopped.
+// holders also finds the maps that have no card: those of the node itself that have not begun or have failed, and those whose
+// members have all stopped.
 func (r Reader) holders() map[string][]holder {
 	all := holdersAmong(r.Node, r.Node.Members())
+	setOwn := func(name string, own holder) {
+		others := slices.DeleteFunc(all[name], func(h holder) bool { return h.Self })
+		all[name] = append(others, own)
+	}
 	var owns []sharding.Status
 	if r.Opening != nil { // first, so that a map which opens meanwhile is not missed
 		for _, name := range r.Opening() {
@@ -139,8 +151,12 @@ func (r Reader) holders() map[string][]holder {
 		}
 	}
 	for _, own := range append(owns, door.Inside.MapStatuses(r.Node)...) {
-		others := slices.DeleteFunc(all[own.Name], func(h holder) bool { return h.Self })
-		all[own.Name] = append(others, holder{Member: r.Node.Self(), card: sharding.Card{Phase: own.Phase, Protocol: 1}, status: &own})
+		setOwn(own.Name, holder{Member: r.Node.Self(), card: sharding.Card{Phase: own.Phase, Protocol: 1}, status: &own})
+	}
+	if r.NotHeld != nil { // last, so that a map which fails meanwhile is not missed
+		for name, cause := range r.NotHeld() {
+			setOwn(name, holder{Member: r.Node.Self(), failure: cause})
+		}
 	}
 	for name, stopped := range stoppedHolders(r.Node) {
 		if !slices.ContainsFunc(all[name], func(h holder) bool { return h.Live() }) { // a running member names the absent ones itself

@@ -135,6 +135,9 @@ func judge(out *api.MapStatus, holders []holder) (summary string, isSettled bool
 	layouts := map[uint64]bool{}
 	for i := range holders {
 		h := &holders[i]
+		if h.failure != "" {
+			return "this agent does not hold its share", false
+		}
 		if !h.Live() {
 			continue
 		}
@@ -201,6 +204,9 @@ func problemsOf(name string, holders []holder) []api.MapProblem {
 	}
 	for i := range holders {
 		h := &holders[i]
+		if h.failure != "" {
+			note(api.ProblemMapNotHeld, api.SeverityCritical, h.failure, h.Name)
+		}
 		if h.status == nil {
 			continue
 		}
