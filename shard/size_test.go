@@ -154,6 +154,25 @@ func TestFullMemberIsNamedAndSendsLittle(t *testing.T) {
 	})
 }
 
+func TestOldResultsFreeTheirMemoryWhileAMemberIsAbsent(t *testing.T) {
+	testsize.Medium(t)
+	withDisks(t, 2, shard.Options[string]{MaxBytes: 100_000}, func(t *testing.T, f *fleet) {
+		f.put(0, "k", strings.Repeat("v", 30_000))
+		for range 3 { // each run of a program leaves its last result behind
+			f.stop(1)
+			f.Start(1)
+			f.settle()
+			if _, err := f.adder(1).Call(t.Context(), "k", "w"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		f.stop(1)
+		wantError(t, f.at(0).Put(t.Context(), "new", "v"), shard.ErrFull, false)
+		time.Sleep(11 * time.Minute) // beyond the life of receipts
+		f.put(0, "new", "v")
+	})
+}
+
 func TestShardsInOneZoneAreCounted(t *testing.T) {
 	testsize.Medium(t)
 	synctest.Test(t, func(t *testing.T) {

@@ -34,8 +34,8 @@ const (
 
 	// receiptLife exceeds the time of a call by far, since the clocks of members may differ.
 	receiptLife = 10 * time.Minute
-	// While a member may return with writes of its own, old receipts stay, because the join needs them.
-	// A shard that has more than receiptsKept removes them all the same.
+	// While a member may return with writes of its own, old receipts stay, because the join needs them. Their answers go,
+	// because only a retry needs those. A shard that has more than receiptsKept removes its old receipts all the same.
 	receiptsKept = 4096
 )
 
@@ -119,10 +119,12 @@ func (h *Host) dropReceipts() {
 	mayBeSplit := len(h.node.Freshness().Missing) > 0 || h.ledger.awaitsAny()
 	before := message.Micros(time.Now().Add(-receiptLife))
 	h.eachShard(func(s *shard) {
-		if !mayBeSplit || s.copy.Receipts() > receiptsKept {
+		if mayBeSplit && s.copy.Receipts() <= receiptsKept {
+			s.copy.DropAnswers(before)
+		} else {
 			s.copy.DropReceipts(before)
-			s.account()
 		}
+		s.account()
 	})
 }
 

@@ -11,6 +11,7 @@ package replica
 
 import (
 	"maps"
+	"strings"
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
 )
@@ -28,7 +29,7 @@ func ResultOf(base Record, answer []byte) string {
 	return string(append(field.AppendText(make([]byte, 0, 16+len(answer)), base.Tag()), answer...))
 }
 
-// SplitResult returns the parts of a result that is not empty.
+// SplitResult returns the parts of a result. Both are empty if the result is.
 func SplitResult(result string) (base, answer string) {
 	in := field.Reader[string]{Rest: result}
 	return in.Text(), in.Rest
@@ -166,6 +167,19 @@ func (r *Replica) DropReceipts(before uint64) {
 		if old.Written < before {
 			r.resultBytes -= int64(len(old.Result))
 			delete(r.receipts, lane)
+		}
+	}
+}
+
+// DropAnswers removes the answers from the receipts of the operations before a time. It keeps what a join needs of those receipts.
+func (r *Replica) DropAnswers(before uint64) {
+	if r.resultBytes == 0 {
+		return
+	}
+	for lane, old := range r.receipts {
+		if _, answer := SplitResult(old.Result); answer != "" && old.Written < before {
+			old.Result = strings.Clone(strings.TrimSuffix(old.Result, answer))
+			r.setReceipt(lane, old)
 		}
 	}
 }

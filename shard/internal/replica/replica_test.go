@@ -25,7 +25,7 @@ func (r *Replica) after(writer uint64, writes ...write) *Replica {
 	for _, w := range writes {
 		c := Change{Receipt: Receipt{Dot: Dot{writer, r.Seen[writer] + 1}, Seq: 1, Written: w.at}, Item: ItemOf(w.key, ""), Lane: w.lane}
 		if word, isOperation := strings.CutPrefix(w.value, " "); isOperation {
-			c.Result, w.value = ResultOf(r.Get(w.key), nil), r.values(w.key)+" "+word
+			c.Result, w.value = ResultOf(r.Get(w.key), []byte(word)), r.values(w.key)+" "+word
 		}
 		if w.value != "" {
 			c.Item = NewItem(w.key, Version{Dot: c.Dot, Written: w.at}, []byte(w.value))
@@ -98,6 +98,11 @@ func TestAJoinKeepsTheWritesThatARetriedOperationIncludes(t *testing.T) {
 		a, b := base.after(2, c.a...), base.after(3, c.b...)
 		if ab, ba := joined(a, b), joined(b, a); ab.values("k") != c.want || !ab.equals(ba) {
 			t.Errorf("%s: k is %q or %q, want %q", name, ab.values("k"), ba.values("k"), c.want)
+		}
+		aged := a.Clone()
+		aged.DropAnswers(100)
+		if got := joined(aged, b).values("k"); got != c.want {
+			t.Errorf("%s: without the answers of one copy, k is %q, want %q", name, got, c.want)
 		}
 		got := joined(base.after(2, c.a[0]), b, a).values("k")
 		if slices.Contains(c.a, atA) && !strings.Contains(got, " a") {
