@@ -34,7 +34,10 @@ func openDisk(ctx context.Context, h *Host) error {
 		reportAside(h, aside, "the map is now kept in memory")
 		return err
 	}
-	files, loaded, err := openStore(ctx, store.Config{FS: h.cfg.FS, Dir: dir, Owner: h.site.Owner, Lineage: h.site.Lineage, Shards: h.cfg.Shards, Space: h.cfg.Space})
+	files, loaded, err := openStore(ctx, store.Config{
+		FS: h.cfg.FS, Dir: dir, Owner: h.site.Owner, Shards: h.cfg.Shards, Space: h.cfg.Space,
+		Lineage: h.site.Lineage, AnyLineage: h.cfg.Agent, // an agent of 0.11 holds no maps, so it was only absent
+	})
 	if err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ var (
 )
 
 // replay applies one record. It fails if the files are not for this run.
-func (l *Loaded) replay(r snapshot.Record, lineage uint64) error {
+func (l *Loaded) replay(r snapshot.Record, cfg Config) error {
 	if r.Type == recordHeader {
 		var h Header
 		err := json.Unmarshal(r.Payload, &h)
@@ -63,7 +63,7 @@ func (l *Loaded) replay(r snapshot.Record, lineage uint64) error {
 			return fmt.Errorf("map of format %d: %w", h.Format, snapshot.ErrFormat)
 		case err != nil:
 			return err
-		case h.Lineage != lineage:
+		case h.Lineage != cfg.Lineage && !cfg.AnyLineage:
 			return errLineage
 		}
 		l.Header = h

@@ -56,7 +56,9 @@ type Config struct {
 	Dir     string
 	Owner   snapshot.Identity
 	Lineage uint64 // see [Header]
-	Shards  int
+	// AnyLineage accepts the files of another lineage. It is for a map that release 0.11 cannot have held meanwhile.
+	AnyLineage bool
+	Shards     int
 	// Space returns the room in a directory. If it is nil, the store takes what it gets.
 	Space func(dir string) diskspace.Space
 }
@@ -134,7 +136,7 @@ func read(cfg Config) (*snapshot.Journal, *Loaded, error) {
 	l, hasRecords := newLoaded(cfg.Shards), false
 	journal, damaged, err := snapshot.OpenJournal(cfg.FS, cfg.Dir, cfg.Owner, func(r snapshot.Record) error {
 		hasRecords = true
-		return l.replay(r, cfg.Lineage)
+		return l.replay(r, cfg)
 	})
 	if err != nil {
 		return nil, nil, err

@@ -162,6 +162,6 @@ func FuzzReplay(f *testing.F) {
 		f.Add(r.Type, slices.Clone(r.Payload))
 	}
 	f.Fuzz(func(_ *testing.T, kind uint8, payload []byte) { // must neither panic nor hang
-		_ = newLoaded(2).replay(snapshot.Record{Type: kind, Payload: payload}, 1)
+		_ = newLoaded(2).replay(snapshot.Record{Type: kind, Payload: payload}, Config{Lineage: 1})
 	})
 }
