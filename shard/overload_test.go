@@ -2,6 +2,7 @@ package shard_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -65,4 +66,35 @@ func TestOperationDoesNotRunAfterItsDeadline(t *testing.T) {
 			t.Errorf("an operation of 20 ms has run %d times for callers that waited 100 ms", runs.Load())
 		}
 	})
+}
+
+func TestAbandonedWritesLeaveNoBacklog(t *testing.T) {
+	testsize.Medium(t)
+	for writer, role := range []string{"owner", "follower"} {
+		t.Run(role, func(t *testing.T) {
+			withFleet(t, 2, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+				key, value := f.keyAt(0), strings.Repeat("v", 100_000)
+				f.SetLatency(200 * time.Millisecond)
+				var uncertain atomic.Int64
+				var writing sync.WaitGroup
+				for range 20 {
+					writing.Go(func() {
+						for range 10 {
+							ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+							if errors.Is(f.at(writer).Put(ctx, key, value), shard.ErrUncertain) {
+								uncertain.Add(1)
+							}
+							cancel()
+						}
+					})
+				}
+				writing.Wait()
+				if uncertain.Load() > 40 {
+					t.Errorf("20 callers have left %d writes behind, of which none was answered", uncertain.Load())
+				}
+				f.put(writer, key, "last")
+				f.expect(1-writer, key, "last")
+			})
+		})
+	}
 }

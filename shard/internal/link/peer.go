@@ -16,6 +16,8 @@ import (
 type Peer struct {
 	ID  member.NodeID
 	Run uint64
+	// Abandoned is kept by package call. It is the size of the unanswered writes to the peer whose callers have given up.
+	Abandoned atomic.Int64
 
 	endpoint *Endpoint
 	ctx      context.Context // ends when the member is no longer reachable
