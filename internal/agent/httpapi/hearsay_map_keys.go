@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -31,11 +32,14 @@ const (
 var mapRead, mapWrite = onPath(acl.Map, acl.Read, "map"), onPath(acl.Map, acl.Write, "map")
 
 // hearsayMapKeys serves the keys of sharded maps.
-type hearsayMapKeys struct{ *backend }
+type hearsayMapKeys struct {
+	*backend
+	listings, largeWrites turns
+}
 
 // mapKeyEndpoints returns its endpoints. Their source is ownState, since a map itself refuses the calls for which it lacks data.
 func (s *Server) mapKeyEndpoints() []endpoint {
-	h := &hearsayMapKeys{s.backend}
+	h := &hearsayMapKeys{s.backend, newTurns("listings and backups of maps", listingsMax), newTurns("writes of large values", largeWritesMax)}
 	return []endpoint{
 		{"GET", mapKeyPath, s.onMap(h.get), mapRead, ownState, "The value of a key of a map, with its ETag; with wait, as soon as If-None-Match no longer names that", "wait all", nil, nil},
 		{"PUT", mapKeyPath, s.onMap(h.put), mapWrite, ownState, "Set a key of a map to the body, if If-Match and If-None-Match hold", "ttl", anyBytes, struct{}{}},
@@ -270,14 +274,22 @@ func writeContext(r *http.Request) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(r.Context()), mapPatience)
 }
 
-func (*hearsayMapKeys) put(w http.ResponseWriter, r *http.Request, m maps.Map) error {
+func (h *hearsayMapKeys) put(w http.ResponseWriter, r *http.Request, m maps.Map) error {
 	key, errKey := mapKeyOf(r)
 	p, errHeader := preconditionsOf(r)
 	ttl, errTTL := mapTTLOf(r.URL.Query())
 	if err := errors.Join(errKey, errHeader, errTTL); err != nil {
 		return err
 	}
-	value, err := io.ReadAll(http.MaxBytesReader(innermost(w), r.Body, shard.ValueMax))
+	body := http.MaxBytesReader(innermost(w), r.Body, shard.ValueMax)
+	value, err := io.ReadAll(io.LimitReader(body, smallValueMax+1))
+	if err == nil && len(value) > smallValueMax {
+		if err := h.largeWrites.take(r); err != nil {
+			return err
+		}
+		defer h.largeWrites.release()
+		value, err = io.ReadAll(io.MultiReader(bytes.NewReader(value), body))
+	}
 	if err != nil {
 		return bodyRefusal(err, "the value", api.ReasonValueLimit)
 	}

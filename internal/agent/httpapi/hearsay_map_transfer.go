@@ -24,12 +24,16 @@ func checkShards(r *http.Request, m maps.Map) error {
 }
 
 // list writes the entries whose keys begin with ?prefix=, one a line, and then an [api.MapListEnd].
-func (*hearsayMapKeys) list(w http.ResponseWriter, r *http.Request, m maps.Map) error {
+func (h *hearsayMapKeys) list(w http.ResponseWriter, r *http.Request, m maps.Map) error {
 	q := r.URL.Query()
 	keysOnly, err := flagOf(q, "keys-only")
 	if err != nil {
 		return err
 	}
+	if err := h.listings.take(r); err != nil {
+		return err
+	}
+	defer h.listings.release()
 	if err := checkShards(r, m); err != nil {
 		return err
 	}
@@ -60,7 +64,11 @@ func (*hearsayMapKeys) list(w http.ResponseWriter, r *http.Request, m maps.Map) 
 }
 
 // backup writes the file of [shard.Map.Backup]. If that fails on the way, it breaks the connection, so that no client takes the part for the whole.
-func (*hearsayMapKeys) backup(w http.ResponseWriter, r *http.Request, m maps.Map) error {
+func (h *hearsayMapKeys) backup(w http.ResponseWriter, r *http.Request, m maps.Map) error {
+	if err := h.listings.take(r); err != nil {
+		return err
+	}
+	defer h.listings.release()
 	if err := checkShards(r, m); err != nil {
 		return err
 	}
