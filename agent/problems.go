@@ -23,15 +23,24 @@ type problems struct {
 	sight func() *problem.Sight
 	log   *slog.Logger
 
-	mu   sync.Mutex // held during a look, so that sights reach the list in their order
-	list problem.List
-	last atomic.Pointer[problem.Sight] // of the last look
+	mu    sync.Mutex // held during a look, so that sights reach the list in their order
+	list  problem.List
+	last  atomic.Pointer[problem.Sight] // of the last look
+	begun atomic.Uint64                 // counts the looks
 }
 
 // look returns the problems as they are now, and logs those that have begun or ended.
-func (p *problems) look() []api.AgentProblem {
+func (p *problems) look() []api.AgentProblem { return p.lookAfter(p.begun.Load()) }
+
+// lookAfter returns the result of a look that follows a number of earlier ones. A look can take long on a busy agent, so all
+// callers that have waited for one share the next. Otherwise probes would queue up, and each would be answered too late.
+func (p *problems) lookAfter(earlier uint64) []api.AgentProblem {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.begun.Load() > earlier {
+		return p.list.Problems()
+	}
+	p.begun.Add(1)
 	sight := p.sight()
 	changes := p.list.Step(sight)
 	p.last.Store(sight)
