@@ -100,6 +100,7 @@ func restSideBySide(ctx context.Context, clusters []*cluster, span time.Duration
 		f.Add(c.name+": idle CPU of an agent", "ms/s", harness.Per(1000*used[i]().cpu.Seconds(), span.Seconds()*float64(len(clients))))
 		for _, a := range clients {
 			f.Add(c.name+": resident memory of an agent", "MB", float64(a.Number("status", "VmRSS:"))/1000)
+			f.Add(c.name+": of which anonymous", "MB", float64(a.Number("status", "RssAnon:"))/1000)
 		}
 	}
 	return err
