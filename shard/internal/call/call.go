@@ -68,6 +68,8 @@ type shard struct {
 	seen    replica.Vector // the newest state on which a response has rested
 	updates map[string]*updates
 	feeds   map[string]*feed
+
+	abandoned map[string]int64 // the size of the abandoned writes of each key that are unanswered
 }
 
 // lane numbers writes to one shard that follow one another. A member has as many lanes for a shard as it has had concurrent writes to it.
@@ -291,8 +293,7 @@ func newPending() *pending {
 
 // attempt makes one attempt at a call. owner is nil if the owner is this member, or if there is none.
 func (c *Caller) attempt(ctx context.Context, owner *roster.Peer, q *message.Request, timeout time.Duration, isRetry bool) message.Response {
-	abandoned := c.abandonedAt(owner)
-	if q.Op.Writes() && abandoned.Load() > abandonedMax {
+	if q.Op.Writes() && c.mustHoldBack(owner, q) {
 		return message.Response{Status: message.Moved}
 	}
 	p, _ := c.spare.Get().(*pending)
@@ -319,36 +320,9 @@ func (c *Caller) attempt(ctx context.Context, owner *roster.Peer, q *message.Req
 	if isAnswered {
 		c.spare.Put(p)
 	} else if q.Op.Writes() {
-		c.abandon(p, int64(q.Size()), abandoned)
+		c.abandon(p, owner, q)
 	}
 	return r
-}
-
-// A write stays in the queues to its owner and to the followers when its caller gives up. Callers that give up and try again
-// would fill those queues without limit, and all later calls would be too late as well. A member therefore holds its writes to
-// an owner back while too many of its abandoned ones are unanswered there. Callers that wait for their answers never cause that.
-const (
-	// abandonedMax is the size of the abandoned writes at which that begins. A link of 10 Mbit/s carries it in a second.
-	abandonedMax = 1 << 20
-	// abandonedCost is added to the size of each, which limits their number to about a thousand.
-	abandonedCost = 1 << 10
-)
-
-// abandonedAt returns the size of the abandoned writes that an owner has not answered yet. owner is nil for this member.
-func (c *Caller) abandonedAt(owner *roster.Peer) *atomic.Int64 {
-	if owner == nil {
-		return &c.abandoned
-	}
-	return &owner.Abandoned
-}
-
-// abandon adds a write to a total until its response arrives.
-func (c *Caller) abandon(p *pending, size int64, total *atomic.Int64) {
-	total.Add(size + abandonedCost)
-	go func() {
-		p.wait(c.ctx, nil, message.CallTimeout)
-		total.Add(-size - abandonedCost)
-	}()
 }
 
 func (p *pending) wait(ctx context.Context, closed <-chan struct{}, timeout time.Duration) (_ message.Response, isAnswered bool) {
