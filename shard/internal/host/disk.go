@@ -51,7 +51,7 @@ func openDisk(ctx context.Context, h *Host) error {
 	if h.disk.id == 0 || loaded.Damage != nil || loaded.Header.Node != h.site.Owner.Node {
 		former, h.disk.id = h.disk.id, roster.RandomID()
 	}
-	h.ledger.restore(loaded.Header.Holders, former)
+	h.ledger.restore(slices.Clone(loaded.Header.Holders), former)
 	for i, saved := range loaded.Shards {
 		s := h.shards[i]
 		if s.copy, s.note = saved.Copy, saved.Note; s.note.Damaged {
