@@ -464,12 +464,12 @@ func (j *journey) lastAgent() {
 // fullDisk follows "A full or damaged disk" of recovery.md.
 func (j *journey) fullDisk() {
 	h := j.hosts["web-4"]
-	h.run("! cat /dev/zero > /filler")
-	j.enter("head -c 100000 /dev/urandom | hearsay kv put large -")
+	h.run("! cat /dev/zero > /var/lib/filler")
+	j.enter("head -c 400000 /dev/urandom | hearsay kv put large -") // more than the log has allocated ahead
 	j.alerts(7, "HearsayDiskFailing web-4")
 	j.powerOff("monitor") // its alert lasts five minutes longer, and would be counted with the next fault
 	j.badReboot(h)
-	h.run("rm /filler /etc/hearsay/services/broken.hcl")
+	h.run("rm /var/lib/filler /etc/hearsay/services/broken.hcl")
 	j.until("info=$(ssh root@web-4 hearsay info); [[ $info != *disk-failing* && $info != *service-files-invalid* ]]")
 }
 

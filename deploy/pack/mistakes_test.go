@@ -9,8 +9,8 @@ import "regexp"
 func (j *journey) badReboot(h *host) {
 	j.restarting(func() {
 		h.run(`systemctl stop hearsay
-			truncate -s -64K /filler; echo 'service {' > /etc/hearsay/services/broken.hcl
-			! cat /dev/zero >> /filler
+			truncate -s -64K /var/lib/filler; echo 'service {' > /etc/hearsay/services/broken.hcl
+			! cat /dev/zero >> /var/lib/filler
 			systemctl start hearsay; hearsay info --ready --wait 2m`)
 	}, h.name)
 	j.until("ssh root@" + h.name + " dig +short -p 8600 @127.0.0.1 web.service.consul | grep .")

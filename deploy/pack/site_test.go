@@ -56,7 +56,7 @@ type host struct {
 // needSites skips the test unless this machine can run a site.
 func needSites(t *testing.T) {
 	t.Helper()
-	for _, program := range []string{"dpkg", "systemctl", "unshare", "nsenter", "setpriv", "useradd", "curl", "dig", "prometheus"} {
+	for _, program := range []string{"dpkg", "systemctl", "unshare", "nsenter", "setpriv", "useradd", "mkfs.ext4", "curl", "dig", "prometheus"} {
 		if _, err := exec.LookPath(program); err != nil {
 			skip(t, "needs "+program+"; .ci/run runbooks installs it")
 		}
