@@ -234,6 +234,11 @@ func (s *story) calm() {
 		s.Add()
 	}
 	s.settle()
+	hasBadDisk := func(i int) bool { return s.at(i).Stats().DiskProblem != "" }
+	for slices.ContainsFunc(s.Running(), hasBadDisk) { // a member notices within a second that its disk has been mended
+		time.Sleep(2 * time.Second)
+		s.settle()
+	}
 }
 
 func (s *story) fault() {
