@@ -49,6 +49,17 @@ func (m Members) resting() (all []Resting) {
 	return slices.CompactFunc(all, func(a, b Resting) bool { return a.ID == b.ID })
 }
 
+// sumOfBadDisks is a part of [Layout.Sum], since the health of disks decides who stands in. Release 0.11 knows no such part.
+func (m Members) sumOfBadDisks() (sum uint64) {
+	for run, c := range m.Cards {
+		if c.Protocol == 0 {
+			return 0
+		}
+		sum += uint64(c.Health) * (run << 2)
+	}
+	return sum
+}
+
 // Home is a member that should have a shard.
 type Home struct {
 	Run uint64
@@ -102,6 +113,7 @@ func (l *Layout) With(m Members) *Layout {
 		}
 		isChanging = isChanging || c.Phase.Serves() != c.Phase.WillServe()
 	}
+	next.Sum += m.sumOfBadDisks()
 	for _, r := range next.Resting {
 		next.Sum += binary.BigEndian.Uint64(r.ID[:])
 	}

@@ -63,3 +63,16 @@ func TestNobodyStandsInWhileSeveralDisksAreSlow(t *testing.T) {
 		}
 	}
 }
+
+// An owner tells a stand-in to keep its copy only if their sums are equal. Otherwise the stand-in would not ask again.
+func TestTheSumDependsOnTheHealthOfDisksUnlessAMemberIsOld(t *testing.T) {
+	for _, protocol := range []int{Protocol, 0} {
+		l, _ := layoutOf("aaa")
+		first, second := l.Cards[1], l.Cards[2]
+		first.Health, second.Protocol = Slow, protocol
+		l.Cards[1], l.Cards[2] = first, second
+		if differs := l.With(l.Members).Sum != l.Sum; differs != (protocol > 0) {
+			t.Errorf("beside protocol %d, the sum differs: %t", protocol, differs)
+		}
+	}
+}
