@@ -100,3 +100,20 @@ func TestStartOnASlowDiskRewritesOnlyTheDifferences(t *testing.T) {
 		}
 	})
 }
+
+func TestStoppingMemberWaitsForOneWhoseDiskWasRecovering(t *testing.T) {
+	withDisks(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		f.put(0, "k", "old")
+		f.disk(1).fill()
+		f.disk(2).fill()
+		wantError(t, f.at(0).Put(t.Context(), "other", "v"), hearsay.ErrDiskDegraded, true)
+		f.disk(2).mend()
+		synctest.Sleep(2 * time.Second) // n2 counts as slow for some seconds
+		f.stop(0)
+		f.put(2, "k", "new")
+		f.cutPower(1, 2)
+		f.start(0, 1)
+		synctest.Sleep(loneStart)
+		f.expectUnavailable(0, "k", 2)
+	})
+}

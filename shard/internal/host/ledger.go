@@ -240,17 +240,27 @@ func (l *ledger) goOn(v *view) {
 	}
 }
 
-// noteStop saves who goes on without this member, which is about to be gone. If that is a single one, it will acknowledge writes alone.
+// noteStop saves who goes on without this member, which is about to be gone. If only one of them has a working disk, that one may
+// acknowledge writes alone. If none has, it may be any of them.
 func (l *ledger) noteStop(v *view, isEmpty bool) {
-	var others []uint64
+	var others, working []uint64
 	for _, c := range v.Cards {
-		if c.Phase == place.Serving && c.Disk != 0 && c.Health == place.Working {
-			others = append(others, c.Disk)
+		if c.Phase != place.Serving || c.Disk == 0 {
+			continue
+		}
+		others = append(others, c.Disk)
+		if c.Health == place.Working {
+			working = append(working, c.Disk)
 		}
 	}
+	if len(working) > 0 {
+		others = working
+	}
 	l.edit(func() {
-		if len(others) == 1 && l.list.Find(others[0]) != nil {
-			l.list.Find(others[0]).Alone = true
+		for _, disk := range others {
+			if known := l.list.Find(disk); known != nil && len(working) <= 1 {
+				known.Alone = true
+			}
 		}
 	})
 	if disk := l.host.disk.identity(); isEmpty && disk != 0 {
