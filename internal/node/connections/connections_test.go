@@ -3,7 +3,10 @@ package connections
 import (
 	"bytes"
 	"errors"
+	"io"
+	"net"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
@@ -30,6 +33,26 @@ func TestAnOldMemberIsNotDialed(t *testing.T) {
 	if _, err := table.Dial(t.Context(), member.NodeID{1}, "api"); !errors.Is(err, ErrTooOld) {
 		t.Errorf("got %v", err)
 	}
+}
+
+// The reader comes before the connection's goroutine has begun to read the rest.
+func TestAReaderGetsTheLastBytesOfAPeerThatIsGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := New(Config{Ring: seal.DevRing("test"), Members: func() Members { return oldMembers{} }})
+		defer table.Close()
+		near, far := net.Pipe()
+		socket := NewSocket(near)
+		c := table.newConn(&seal.Conn{Conn: socket}, socket, new(view.Member), "api")
+		c.end(view.ErrGone)
+		go func() {
+			synctest.Wait()
+			go c.run(t.Context())
+			_, _ = io.WriteString(far, "last words") // the reader checks what has arrived
+		}()
+		if got, err := io.ReadAll(c); string(got) != "last words" || !errors.Is(err, view.ErrGone) {
+			t.Errorf("got %q and %v", got, err)
+		}
+	})
 }
 
 func FuzzGreetings(f *testing.F) {

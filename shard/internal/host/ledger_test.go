@@ -146,6 +146,27 @@ func TestAnAbsentHolderIsGivenUpOnlyForAReason(t *testing.T) {
 	})
 }
 
+// A replaced member stays so, even if the one that took its name has gone too.
+func TestAHolderIsGivenUpWhenItsReplacementHasStopped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 3})
+		h, first := idleHost(t, c.Node(0)), c.Node(1).Self()
+		h.ledger.adopt(holders.List{{Disk: 9, ID: first.ID, Name: first.Name}})
+		c.Crash(1)
+		time.Sleep(time.Minute)
+		if h.ledger.giveUp(); !h.ledger.awaitsAny() {
+			t.Fatal("the holder is given up because it has crashed")
+		}
+		c.Start(1) // without a data directory, it has a new ID
+		time.Sleep(time.Minute)
+		c.Crash(1)
+		time.Sleep(time.Minute)
+		if h.ledger.giveUp(); h.ledger.awaitsAny() {
+			t.Error("the map still waits for the holder")
+		}
+	})
+}
+
 // restart stops a member's disk, if it has one, and returns the member's next run on the same files.
 func (h *Host) restart(t *testing.T, files *snapshottest.Disk, node member.NodeID) *Host {
 	t.Helper()

@@ -1,0 +1,105 @@
+package host
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
+	"github.com/hearsay-gossip/hearsay/shard/internal/link"
+	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
+	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
+)
+
+// withPeer runs a test on a serving member that has one shard and one peer. The test answers the letters at the peer's endpoint.
+func withPeer(t *testing.T, test func(t *testing.T, s *shard, p *peer, far *link.Endpoint)) {
+	withIdleHost(t, 2, func(t *testing.T, c *hearsaytest.Cluster, h *Host) {
+		far := roster.New(t.Context(), c.Node(1), "m", 1, 3, &place.Card{})
+		card := far.Self()
+		p := newPeer(h, &roster.Peer{Peer: h.roster.Endpoint.Add(card.ID, card.Run)})
+		p.card.Store(&card)
+		s := h.shards[0]
+		s.view.Self.Phase, s.view.peers = place.Serving, map[uint64]*peer{p.Run: p}
+		test(t, s, p, far.Endpoint)
+	})
+}
+
+func TestAdviceIsIgnoredIfTheTermOrTheLayoutHasChangedSinceTheReport(t *testing.T) {
+	for name, meanwhile := range map[string]func(*shard){
+		"nothing":      func(*shard) {},
+		"a new term":   func(s *shard) { s.promise(message.Term{N: 9, Run: 3}) },
+		"a new layout": func(s *shard) { s.reassign(viewOf(3)) },
+	} {
+		withPeer(t, func(t *testing.T, s *shard, p *peer, far *link.Endpoint) {
+			s.view.Homes[0][0].Run = p.Run
+			put(s.copy, "k")
+			reportLetter.Handle(far, func(context.Context, place.Card, message.Report) ([]message.Advice, error) {
+				s.locked(func() { meanwhile(s) })
+				return []message.Advice{message.Discard}, nil
+			})
+			isConfirmed, want := p.sendReport(), name == "nothing"
+			if isConfirmed != want || s.isEmpty() != want {
+				t.Errorf("after %s, the report is confirmed: %t, and the copy is erased: %t", name, isConfirmed, s.isEmpty())
+			}
+		})
+	}
+}
+
+func TestAClaimantHeedsWhatOnlyItsPeerKnowsOfTheMap(t *testing.T) {
+	for name, c := range map[string]struct {
+		answer message.Promises
+		card   place.Card
+		want   verdict
+	}{
+		"nothing":                   {want: whole},
+		"an absent holder":          {answer: message.Promises{Holders: holders.List{{Disk: 3}}}, want: incomplete},
+		"a loss":                    {answer: message.Promises{Bereaved: true}, want: partial},
+		"that it may lack members":  {card: place.Card{Unsure: true}, want: incomplete},
+		"a holder that has replied": {answer: message.Promises{Disk: 3, Holders: holders.List{{Disk: 3}}}, want: whole},
+	} {
+		withPeer(t, func(t *testing.T, s *shard, p *peer, far *link.Endpoint) {
+			s.view.Cards, c.answer.Shards = map[uint64]place.Card{p.Run: c.card}, []message.Promise{{Granted: true}}
+			claimLetter.Handle(far, func(context.Context, place.Card, []message.Claim) (message.Promises, error) { return c.answer, nil })
+			r := s.host.beginRound(s.view)
+			if r.ask(); !r.finish() {
+				t.Fatalf("the peer knows of %s, and the claim has failed", name)
+			}
+			if got := verdictOf(s); got != c.want {
+				t.Errorf("the peer knows of %s, and the verdict is %d, want %d", name, got, c.want)
+			}
+			if isAwaited := s.host.ledger.awaitsAny(); isAwaited != (name == "an absent holder") {
+				t.Errorf("the peer knows of %s, and the claimant waits for a holder: %t", name, isAwaited)
+			}
+		})
+	}
+}
+
+// The peer of these tests serves no copies.
+func TestAFailedFetchLeavesTheCopyAsItWas(t *testing.T) {
+	more := replica.Vector{7: 2}
+	for name, succeeds := range map[string]func(*shard, *peer, *link.Endpoint) bool{
+		"a follower": func(s *shard, p *peer, _ *link.Endpoint) bool {
+			offer := message.Offer{Term: message.Term{N: 1, Run: p.Run}, Seen: more, Complete: true}
+			_, err := s.host.onCopy(s.host.ctx, *p.card.Load(), offer)
+			return err == nil
+		},
+		"a claimant": func(s *shard, _ *peer, far *link.Endpoint) bool {
+			claimLetter.Handle(far, func(context.Context, place.Card, []message.Claim) (message.Promises, error) {
+				return message.Promises{Shards: []message.Promise{{Granted: true, Complete: true, Seen: more}}}, nil
+			})
+			r := s.host.beginRound(s.view)
+			r.ask()
+			return r.finish()
+		},
+	} {
+		withPeer(t, func(t *testing.T, s *shard, p *peer, far *link.Endpoint) {
+			put(s.copy, "k")
+			if succeeds(s, p, far) || s.following || s.complete || s.copy.Get("k") == "" || s.copy.Seen[7] != 1 {
+				t.Errorf("%s has the keys %q, follows: %t, and is complete: %t", name, slices.Collect(s.copy.Items), s.following, s.complete)
+			}
+		})
+	}
+}
