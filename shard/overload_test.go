@@ -101,23 +101,25 @@ func TestAbandonedWritesLeaveNoBacklog(t *testing.T) {
 
 func TestAbandonedCallsOfASlowOperationDelayNoOtherKey(t *testing.T) {
 	testsize.Medium(t)
-	withFleet(t, 1, shard.Options[string]{}, func(t *testing.T, f *fleet) {
-		slow := f.at(0).Op("slow", func(*shard.Edit[string], string) (string, error) {
-			time.Sleep(30 * time.Second)
-			return "", nil
-		})
-		var calling sync.WaitGroup
-		for range 2000 {
-			calling.Go(func() {
-				ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-				defer cancel()
-				_, _ = slow.Call(ctx, "busy", "") // all are too late
+	for _, keys := range []int{1, 10, 2000} {
+		withFleet(t, 1, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+			slow := f.at(0).Op("slow", func(*shard.Edit[string], string) (string, error) {
+				time.Sleep(30 * time.Second)
+				return "", nil
 			})
-		}
-		calling.Wait()
-		if took := elapsed(func() { f.put(0, "other", "v") }); took > 0 {
-			t.Errorf("a write of another key has taken %v", took)
-		}
-		f.put(0, "busy", "v")
-	})
+			var calling sync.WaitGroup
+			for i := range 2000 {
+				calling.Go(func() {
+					ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+					defer cancel()
+					_, _ = slow.Call(ctx, fmt.Sprint(i%keys), "") // all are too late
+				})
+			}
+			calling.Wait()
+			if took := elapsed(func() { f.put(0, "other", "v") }); took > 0 {
+				t.Errorf("beside %d slow keys, a write of another has taken %v", keys, took)
+			}
+			f.put(0, "0", "v")
+		})
+	}
 }

@@ -12,7 +12,7 @@ import (
 // an owner back while too many of its abandoned ones are unanswered there. Callers that wait for their answers never cause that.
 //
 // Writes also pile up behind a slow operation, which must delay only its own key. So each key has a smaller limit, and counts
-// for its owner only up to that.
+// for its owner only up to that. An operation may be slow for many keys, so operations are also counted apart from other writes.
 const (
 	// abandonedMax is the size of the abandoned writes at which an owner gets no more. A link of 10 Mbit/s carries it in a second.
 	abandonedMax    = 1 << 20
@@ -21,17 +21,21 @@ const (
 	abandonedCost = 1 << 10
 )
 
-// abandonedAt returns the size of the abandoned writes that an owner has not answered yet. owner is nil for this member.
-func (c *Caller) abandonedAt(owner *roster.Peer) *atomic.Int64 {
-	if owner == nil {
-		return &c.abandoned
+// abandonedAt returns the size of the abandoned writes of a kind that an owner has not answered yet. owner is nil for this member.
+func (c *Caller) abandonedAt(owner *roster.Peer, op message.Op) *atomic.Int64 {
+	all := &c.abandoned
+	if owner != nil {
+		all = &owner.Abandoned
 	}
-	return &owner.Abandoned
+	if op == message.Run {
+		return &all.Operations
+	}
+	return &all.Others
 }
 
 // mustHoldBack reports whether a write must wait for the answers to abandoned ones.
 func (c *Caller) mustHoldBack(owner *roster.Peer, q *message.Request) bool {
-	if total := c.abandonedAt(owner).Load(); total == 0 || total > abandonedMax {
+	if total := c.abandonedAt(owner, q.Op).Load(); total == 0 || total > abandonedMax {
 		return total > 0
 	}
 	s := &c.shards[q.Shard]
@@ -42,7 +46,7 @@ func (c *Caller) mustHoldBack(owner *roster.Peer, q *message.Request) bool {
 
 // abandon counts a write until its response arrives.
 func (c *Caller) abandon(p *pending, owner *roster.Peer, q *message.Request) {
-	s, key, size, total := &c.shards[q.Shard], q.Key, int64(q.Size())+abandonedCost, c.abandonedAt(owner)
+	s, key, size, total := &c.shards[q.Shard], q.Key, int64(q.Size())+abandonedCost, c.abandonedAt(owner, q.Op)
 	counted := min(size, max(1, abandonedKeyMax-s.addAbandoned(key, size)))
 	total.Add(counted)
 	go func() {

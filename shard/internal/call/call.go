@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/shard/internal/link"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
@@ -54,7 +55,7 @@ type Caller struct {
 	shards []shard
 	spare  sync.Pool // of *pending
 
-	abandoned atomic.Int64 // at this member; see [Caller.abandonedAt]
+	abandoned link.Abandoned // at this member; see [Caller.abandonedAt]
 
 	writing  atomic.Int64 // calls that have a lane
 	isEnding atomic.Bool  // no further write begins

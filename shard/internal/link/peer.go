@@ -16,8 +16,8 @@ import (
 type Peer struct {
 	ID  member.NodeID
 	Run uint64
-	// Abandoned is kept by package call. It is the size of the unanswered writes to the peer whose callers have given up.
-	Abandoned atomic.Int64
+	// Abandoned is kept by package call.
+	Abandoned Abandoned
 
 	endpoint *Endpoint
 	ctx      context.Context // ends when the member is no longer reachable
@@ -35,6 +35,9 @@ type Peer struct {
 	pumping sync.Mutex    // held while a batch is taken from the source, so that batches leave in their order
 	asking  bool          // a batch is under way as a request; guarded by pumping
 }
+
+// Abandoned has the sizes of the unanswered writes to an owner whose callers have given up.
+type Abandoned struct{ Operations, Others atomic.Int64 }
 
 // What this member knows of a peer's release.
 const (
