@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
@@ -116,4 +117,35 @@ func TestStoppingMemberWaitsForOneWhoseDiskWasRecovering(t *testing.T) {
 		synctest.Sleep(loneStart)
 		f.expectUnavailable(0, "k", 2)
 	})
+}
+
+// n1 carries the map from n0 to n2, and cannot save that it has.
+func TestStoppingMemberWaitsForAllIfNoWorkingDiskGoesOn(t *testing.T) {
+	for name, hasDisk := range map[string]bool{"a full disk": true, "no disk": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFleet(t, hearsaytest.Options{Nodes: 3, Disks: true}, func(i int) shard.Options[string] {
+					return shard.WithShards(shard.Options[string]{Merge: union, InMemory: i == 1 && !hasDisk}, 8)
+				})
+				f.settle()
+				f.put(0, "k", "oldest")
+				f.disk(1).fill()
+				f.put(0, "k", "old")
+				synctest.Sleep(2 * time.Second)
+				f.stop(2)
+				synctest.Sleep(2 * time.Second)
+				f.stop(0)
+				f.start(2)
+				synctest.Sleep(30 * time.Second)
+				f.put(2, "k", "new")
+				f.cutPower(1, 2)
+				f.start(0, 1)
+				synctest.Sleep(loneStart)
+				f.expectUnavailable(0, "k", 2)
+				f.start(2)
+				f.settle()
+				f.expect(0, "k", "new")
+			})
+		})
+	}
 }

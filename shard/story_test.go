@@ -235,7 +235,10 @@ func (s *story) calm() {
 	}
 	s.settle()
 	hasBadDisk := func(i int) bool { return s.at(i).Stats().DiskProblem != "" }
-	for slices.ContainsFunc(s.Running(), hasBadDisk) { // a member notices within a second that its disk has been mended
+	for waits := 0; slices.ContainsFunc(s.Running(), hasBadDisk); waits++ { // a member notices within a second that its disk has been mended
+		if waits == 10 {
+			s.t.Fatal("a member does not notice that its disk works again")
+		}
 		time.Sleep(2 * time.Second)
 		s.settle()
 	}

@@ -241,31 +241,48 @@ func (l *ledger) goOn(v *view) {
 }
 
 // noteStop saves who goes on without this member, which is about to be gone. If only one of them has a working disk, that one may
-// acknowledge writes alone. If none has, it may be any of them.
+// acknowledge writes alone.
 func (l *ledger) noteStop(v *view, isEmpty bool) {
-	var others, working []uint64
+	var working []uint64
+	goesOn := false
 	for _, c := range v.Cards {
-		if c.Phase != place.Serving || c.Disk == 0 {
-			continue
-		}
-		others = append(others, c.Disk)
-		if c.Health == place.Working {
+		goesOn = goesOn || c.Phase == place.Serving
+		if c.Phase == place.Serving && c.Disk != 0 && c.Health == place.Working {
 			working = append(working, c.Disk)
 		}
 	}
-	if len(working) > 0 {
-		others = working
-	}
-	l.edit(func() {
-		for _, disk := range others {
-			if known := l.list.Find(disk); known != nil && len(working) <= 1 {
+	switch {
+	case len(working) == 1:
+		l.edit(func() {
+			if known := l.list.Find(working[0]); known != nil {
 				known.Alone = true
 			}
-		}
-	})
+		})
+	case len(working) == 0 && goesOn:
+		l.expectAny()
+	}
 	if disk := l.host.disk.identity(); isEmpty && disk != 0 {
 		l.deleteFact(disk)
 	}
+}
+
+// expectAny saves that any holder may get a later state, even one that is absent now. That is so if the members that go on
+// cannot save who joins them.
+func (l *ledger) expectAny() {
+	var disks []uint64
+	l.edit(func() {
+		for i := range l.list {
+			if h := &l.list[i]; h.IsAwaited() {
+				h.Alone, h.Behind = true, false
+				disks = append(disks, h.Disk)
+			}
+		}
+	})
+	l.host.eachShard(func(s *shard) {
+		next := slices.Concat(s.note.Next, disks)
+		slices.Sort(next)
+		s.setNote(s.note.Complete, slices.Compact(next))
+	})
 }
 
 // Holders returns the members with a name or an ID that have files of the map, each with its epoch.
