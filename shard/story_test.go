@@ -321,6 +321,9 @@ func (s *story) fault() {
 		s.calm()
 	case 10:
 		running := s.shuffled()
+		if len(running) < 2 {
+			break
+		}
 		s.t.Logf("cut from n%d to n%d", running[0], running[1])
 		s.burst()
 		s.CutOneWay(running[0], running[1])
