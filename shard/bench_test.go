@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
@@ -183,10 +184,4 @@ func BenchmarkMemory(b *testing.B) {
 	b.ReportMetric(float64(maps[0].Stats().Bytes)/keys, "counted-B/copy")
 }
 
-func heapInUse() float64 {
-	runtime.GC()
-	runtime.GC() // the second empties the pools
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return float64(stats.HeapAlloc)
-}
+func heapInUse() float64 { return float64(heap.Held()) }
