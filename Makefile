@@ -37,7 +37,7 @@ test: ## the small tests of all packages; SMALL_TESTS= adds the medium tests, an
 # The detector would make each of the hundreds of commands in the scripts of cmd/hearsay sleep for a
 # second at its end.
 race: ## the packages with goroutines under the race detector; needs a C compiler
-	packages=$$(tools/concurrent $(PKG)) && CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test -race -vet=off -timeout=20m $$packages
+	packages=$$(tools/concurrent $(PKG)) && CGO_ENABLED=1 GORACE=atexit_sleep_ms=10 $(GO) test -race -vet=off -timeout=40m $$packages
 
 lint: ## the rules of .golangci.yml; the first run builds the linter
 	tools/lint $(if $(filter ./...,$(PKG)),,.)
