@@ -64,6 +64,20 @@ func TestNobodyStandsInWhileSeveralDisksAreSlow(t *testing.T) {
 	}
 }
 
+// Otherwise writes would fail although two disks can take them.
+func TestASlowDiskStandsInForAFailedOneIfNoOtherCan(t *testing.T) {
+	three, _ := layoutOf("aaa")
+	for run, card := range three.Cards {
+		card.Disk, card.Health = run, map[uint64]Health{1: Slow, 2: Failed}[run]
+		three.Cards[run] = card
+	}
+	for shard, homes := range New(256, 2).With(three.Members).Homes {
+		if usable := slices.DeleteFunc(slices.Clone(homes), func(h Home) bool { return h.Run == 2 }); len(usable) != 2 {
+			t.Fatalf("shard %d is at %v", shard, homes)
+		}
+	}
+}
+
 // An owner tells a stand-in to keep its copy only if their sums are equal. Otherwise the stand-in would not ask again.
 func TestTheSumDependsOnTheHealthOfDisksUnlessAMemberIsOld(t *testing.T) {
 	for _, protocol := range []int{Protocol, 0} {

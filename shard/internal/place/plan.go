@@ -158,9 +158,11 @@ func standIn(regular, candidates seats, copies, limit int, worst Health) seats {
 	if len(homes) < min(copies, 2) {
 		homes.take(candidates, anybody)
 	}
-	works := func(s *seat) bool { return s.Disk != 0 && s.Health <= worst }
 	disks := min(2, homes.count(func(s *seat) bool { return s.Disk != 0 }))
-	for homes.count(works) < disks && homes.take(candidates, works) {
+	for _, health := range []Health{worst, Slow} { // a slow disk is still better than a failed one
+		works := func(s *seat) bool { return s.Disk != 0 && s.Health <= health }
+		for homes.count(works) < disks && homes.take(candidates, works) {
+		}
 	}
 	return homes
 }
