@@ -1,6 +1,7 @@
 package shard_test
 
 import (
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -119,15 +120,21 @@ func TestStoppingMemberWaitsForOneWhoseDiskWasRecovering(t *testing.T) {
 	})
 }
 
+// threeWithOneInMemory returns a settled map of three members, which have disks unless one of them has the given number.
+func threeWithOneInMemory(t *testing.T, inMemory int) *fleet {
+	f := newFleet(t, hearsaytest.Options{Nodes: 3, Disks: true}, func(i int) shard.Options[string] {
+		return shard.WithShards(shard.Options[string]{Merge: union, InMemory: i == inMemory}, 8)
+	})
+	f.settle()
+	return f
+}
+
 // n1 carries the map from n0 to n2, and cannot save that it has.
 func TestStoppingMemberWaitsForAllIfNoWorkingDiskGoesOn(t *testing.T) {
-	for name, hasDisk := range map[string]bool{"a full disk": true, "no disk": false} {
+	for name, inMemory := range map[string]int{"a full disk": -1, "no disk": 1} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFleet(t, hearsaytest.Options{Nodes: 3, Disks: true}, func(i int) shard.Options[string] {
-					return shard.WithShards(shard.Options[string]{Merge: union, InMemory: i == 1 && !hasDisk}, 8)
-				})
-				f.settle()
+				f := threeWithOneInMemory(t, inMemory)
 				f.put(0, "k", "oldest")
 				f.disk(1).fill()
 				f.put(0, "k", "old")
@@ -148,4 +155,22 @@ func TestStoppingMemberWaitsForAllIfNoWorkingDiskGoesOn(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDamageToTheLastDiskThatStoppedCountsAsALoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := threeWithOneInMemory(t, 2)
+		f.put(0, "k", "old")
+		f.stop(1)
+		synctest.Sleep(10 * time.Second)
+		f.put(0, "k", "only on one disk")
+		f.stop(0)
+		_ = f.Stop(2) // it has the last running copy
+		f.disk(0).flip("only on one disk", rand.New(rand.NewPCG(1, 2)))
+		f.start(0, 1, 2)
+		synctest.Sleep(loneStart)
+		if f.expect(0, "k", "old"); f.lost() == 0 {
+			t.Error("no shard counts as lost")
+		}
+	})
 }

@@ -27,7 +27,7 @@ type Holder struct {
 	Name  string
 	Zone  string `json:",omitzero"`
 
-	Alone   bool `json:",omitzero"` // it was the only other holder, so it may have acknowledged writes alone
+	Alone   bool `json:",omitzero"` // it may have acknowledged writes alone, as the only other holder with a working disk
 	Behind  bool `json:",omitzero"` // all shards have been served and copied without it
 	GivenUp bool `json:",omitzero"` // nobody waits for its files
 	Unseen  bool `json:",omitzero"` // the list's member knows it only from a disk, and not from its present run
@@ -67,6 +67,10 @@ func (l List) Where(is func(Holder) bool) List {
 // IsAwaited reports whether the holder may still return with its files.
 func (h Holder) IsAwaited() bool { return !h.GivenUp }
 
+// MayHaveMore reports whether the holder may have writes that the list's member lacks. A holder that was behind may have returned
+// after that member had stopped, and is then marked as alone.
+func (h Holder) MayHaveMore() bool { return !h.Behind || h.Alone }
+
 // Absent returns the holders in any of some lists whose disks are not present, ordered by name.
 func Absent(present []uint64, lists ...List) (absent List) {
 	for _, h := range slices.Concat(lists...) {
@@ -101,7 +105,7 @@ func Judge(copies []Copy, absent List, strangers bool) Verdict {
 	if isClosed(copies) {
 		return Whole
 	}
-	gaps := absent.Where(func(h Holder) bool { return !h.Behind })
+	gaps := absent.Where(Holder.MayHaveMore)
 	switch {
 	case strangers:
 		return Wait

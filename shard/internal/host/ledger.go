@@ -273,7 +273,7 @@ func (l *ledger) expectAny() {
 	l.edit(func() {
 		for i := range l.list {
 			if h := &l.list[i]; h.IsAwaited() {
-				h.Alone, h.Behind = true, false
+				h.Alone = true
 				disks = append(disks, h.Disk)
 			}
 		}

@@ -101,7 +101,7 @@ func (r *round) judgeSaved(s *shard, copies []holders.Copy) (_ verdict, awaits s
 	judged := holders.Judge(copies, r.absent, hasStrangers)
 	switch {
 	case judged == holders.Wait:
-		return waiting, namesOf(r.absent.Where(func(h holders.Holder) bool { return h.IsAwaited() && !h.Behind }))
+		return waiting, namesOf(r.absent.Where(holders.Holder.IsAwaited).Where(holders.Holder.MayHaveMore))
 	case !r.view.Homes[s.index][0].Stays && r.view.Self.Phase == place.Serving: // it would fetch the shard only to pass it on
 		return waiting, "members that are starting"
 	case judged == holders.Partial:
