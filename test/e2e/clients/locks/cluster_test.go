@@ -167,6 +167,7 @@ func (s *server) call(ctx context.Context, method, url, body string, into any) e
 	if err != nil {
 		return err
 	}
+	request.Header.Set("Content-Type", "application/json")
 	response, err := s.HTTPClient().Do(request)
 	if err != nil {
 		return err
