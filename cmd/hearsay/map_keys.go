@@ -18,7 +18,7 @@ import (
 
 // mapKeyCmds are the commands of "hearsay map" that read and write keys.
 type mapKeyCmds struct {
-	Get     mapGetCmd     `cmd:"" help:"Print the value of a key. The exit code is 1 if the key does not exist."`
+	Get     mapGetCmd     `cmd:"" help:"Print the value of a key. The exit code is 1 if the key does not exist, and also if it is unavailable."`
 	Put     mapPutCmd     `cmd:"" help:"Set the value of a key."`
 	Delete  mapDeleteCmd  `cmd:"" help:"Delete a key, or all keys with a given prefix."`
 	List    mapListCmd    `cmd:"" help:"List keys and values."`
