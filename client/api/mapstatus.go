@@ -31,8 +31,9 @@ type MapMember struct {
 	Name string `json:"name"`
 	ID   string `json:"id"`
 	Zone string `json:"zone,omitempty"`
-	// State is "starting", "copying", "serving", "draining" or "leaving" for a member that runs. Otherwise it is "silent" if
-	// the member has not answered, "dead", or "stopped" if it has closed the map and has copies on its disk.
+	// State is "starting", "copying", "serving", "draining" or "leaving" for a member that has the map open. Otherwise it is "silent" if
+	// the member has not answered, "dead", or "stopped" if it has stopped with copies on its disk. It is "unopened" if its
+	// node runs, but has closed the map or has not joined it yet.
 	State string `json:"state"`
 	// Reported is set if the member has sent the numbers below. A member of release 0.11 sends none.
 	Reported bool `json:"reported"`

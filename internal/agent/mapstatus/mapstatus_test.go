@@ -381,3 +381,16 @@ func TestAMapThatTheAgentStillReadsIsNotSettled(t *testing.T) {
 		}
 	})
 }
+
+func TestARunningMemberWithoutItsMapIsNotCalledStopped(t *testing.T) {
+	withCluster(t, 2, true, shard.Options[string]{}, func(t *testing.T, c *cluster) {
+		if err := c.at(4).Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		c.await("the member runs without the map", func(s api.MapStatus) bool { return states(s) == "n3 serving, n4 unopened" })
+		if err := c.Stop(4); err != nil {
+			t.Fatal(err)
+		}
+		c.await("the member has stopped", func(s api.MapStatus) bool { return states(s) == "n3 serving, n4 stopped" })
+	})
+}

@@ -177,8 +177,12 @@ func withAbsent(rows []api.MapMember, holders []holder, lookup func(member.NodeI
 	for s := range statuses(holders) {
 		for _, absent := range s.Absent {
 			row := api.MapMember{Name: absent.Name, ID: absent.ID.String(), Zone: absent.Zone, State: "stopped"}
-			if m, listed := lookup(absent.ID); listed && m.State == member.Dead {
+			switch m, _ := lookup(absent.ID); m.State {
+			case member.Dead:
 				row.State = "dead"
+			case member.Alive:
+				row.State = "unopened"
+			default:
 			}
 			if !slices.ContainsFunc(rows, func(other api.MapMember) bool { return other.ID == row.ID }) {
 				rows = append(rows, row)
