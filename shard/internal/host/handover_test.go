@@ -221,6 +221,18 @@ func TestAMemberDiscardsOnlyTheCopyThatItHasReported(t *testing.T) {
 	}
 }
 
+// The owner has dismissed the follower after its answer, and before it has sent the change.
+func TestACallerAsksAgainIfItsCopyIsReleasedBeforeItsChangeArrives(t *testing.T) {
+	s := grantor(t)
+	s.promised.Run, s.following = 2, true
+	var got []message.Status
+	s.host.Await(0, s.promised, message.Response{Dot: replica.Dot{Writer: 7, N: 2}}, func(r message.Response) { got = append(got, r.Status) })
+	s.heed(message.Discard, message.Holding{Seen: replica.Vector{7: 1}}, s.view.peers[2])
+	if !slices.Equal(got, []message.Status{message.Interrupted}) {
+		t.Errorf("the caller gets %v", got)
+	}
+}
+
 func TestAnHeirStaysAndHasADiskIfTheMemberHasOne(t *testing.T) {
 	for heir, want := range map[*place.Card]bool{
 		{Phase: place.Serving, Disk: 2}: true, {Phase: place.Serving}: false, {Phase: place.Draining, Disk: 2}: false,

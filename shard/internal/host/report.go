@@ -57,7 +57,9 @@ func (s *shard) heed(advice message.Advice, held message.Holding, owner *peer) b
 		if !held.Seen.Includes(s.copy.Seen) {
 			return false
 		}
-		if s.following = false; !s.view.Self.Keeps {
+		s.following = false
+		s.interruptAwaited()
+		if !s.view.Self.Keeps {
 			s.discard(owner.card.Load().Holder())
 		}
 	}
