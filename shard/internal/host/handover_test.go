@@ -41,6 +41,7 @@ func TestAClaimantWithoutALiveCopyServesOnlyIfNobodyCanHaveMore(t *testing.T) {
 		"a holder has just gone":          {absent: holders.List{{Disk: 3}}, want: incomplete},
 		"a holder of an earlier run":      {absent: holders.List{{Disk: 3, Unseen: true}}, want: waiting},
 		"one that was behind then":        {absent: holders.List{{Disk: 3, Unseen: true, Behind: true}}, want: incomplete},
+		"one that may have returned":      {absent: holders.List{{Disk: 3, Unseen: true, Behind: true, Alone: true}}, want: waiting},
 		"a holder is given up":            {absent: holders.List{{Disk: 3, GivenUp: true}}, want: partial},
 		"a member is suspected":           {change: func(r *round) { r.view.Missing = 1 }, want: incomplete},
 		"a node may lack members":         {change: func(r *round) { r.unsure = true }, want: incomplete},

@@ -116,7 +116,7 @@ func (l *lead) callerCounts(q *message.Request) bool {
 		return false
 	}
 	i := slices.IndexFunc(l.followers, func(f *follower) bool { return f.peer.Run == q.Follower })
-	return i >= 0 && l.followers[i].state == current && l.followers[i].isSecond(l.spansZones())
+	return i >= 0 && l.followers[i].state == current && !l.followers[i].standsIn && l.followers[i].isSecond(l.spansZones())
 }
 
 func (l *lead) interruptWaiters(is func(waiter) bool) {

@@ -209,3 +209,14 @@ func TestAReadOfADeletedKeyWaitsUntilTheDeletionIsSecure(t *testing.T) {
 		}
 	}
 }
+
+// An owner drops a full stand-in without telling it, so that would wait for its own copy in vain.
+func TestOnlyARegularFollowerWaitsForItsOwnCopy(t *testing.T) {
+	for _, standsIn := range []bool{false, true} {
+		l := leadOfThree(t)
+		l.followers[0].standsIn = standsIn
+		if l.callerCounts(&message.Request{Follower: 2, Promised: l.promised}) == standsIn {
+			t.Errorf("the caller stands in: %t, and counts: %[1]t", standsIn)
+		}
+	}
+}

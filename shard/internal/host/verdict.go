@@ -85,7 +85,7 @@ func (r *round) judge(s *shard, promises []message.Promise, isLive bool) (_ verd
 	}
 	awaited := r.absent.Where(holders.Holder.IsAwaited)
 	switch {
-	case slices.ContainsFunc(awaited, func(h holders.Holder) bool { return h.Unseen && !h.Behind }):
+	case slices.ContainsFunc(awaited, func(h holders.Holder) bool { return h.Unseen && h.MayHaveMore() }):
 		return waiting, namesOf(awaited)
 	case len(awaited) > 0 || r.view.Missing > 0 || r.unsure:
 		return incomplete, namesOf(awaited)
