@@ -182,7 +182,9 @@ func withAbsent(rows []api.MapMember, holders []holder, lookup func(member.NodeI
 				row.State = "dead"
 			case member.Alive:
 				row.State = "unopened"
-			default:
+			case member.Suspect:
+				row.State = "silent"
+			case member.Left:
 			}
 			if !slices.ContainsFunc(rows, func(other api.MapMember) bool { return other.ID == row.ID }) {
 				rows = append(rows, row)

@@ -15,7 +15,7 @@ import { counted, some } from "../format.js";
  */
 
 /** The states of a member that does not answer, with their moods. @type {Record<string, string>} */
-const absences = { silent: "suspect", dead: "dead", stopped: "left" };
+const absences = { silent: "suspect", dead: "dead", stopped: "left", unopened: "degraded" };
 
 /** The problems of a map that are the fault of the member that has them. @type {Record<string, string>} */
 const faults = { "map-full": "full", "map-nearly-full": "nearly full", "map-disk-failing": "disk failing", "map-stalled": "stalled" };
