@@ -165,7 +165,7 @@ const introduction = `<!-- Generated from internal/agent/problem/symptoms.txt, e
 
 This page lists every problem, alert and warning that hearsay can report. Search it for the text that you see:
 
-* A **code** in bold identifies a [problem](../troubleshooting.md#look-at-a-cluster) that an agent reports. Programs that embed a node report those of disks and maps. The parentheses give its severity, and how long the fault must last before it is reported. Codes marked "doctor" are reported only by ['hearsay doctor'](../troubleshooting.md#hearsay-doctor).
+* A **code** in bold identifies a [problem](../troubleshooting.md#look-at-a-cluster) that an agent reports. The parentheses give its severity, and how long the fault must last before it is reported. Codes marked "doctor" are reported only by ['hearsay doctor'](../troubleshooting.md#hearsay-doctor).
 * A name that starts with 'Hearsay' is a Prometheus [alert](../troubleshooting.md#metrics-and-alerts). For 'HearsayProblem', and for the log line "problem began", look up the value of the 'code' label or field.
 * Text in quotes is the beginning of a warning in the log. Names such as 'err', 'reason' and 'from' refer to fields of that log line.
 `
