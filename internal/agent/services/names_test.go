@@ -247,6 +247,32 @@ func TestAConfirmedSuspicionNeedsNoWordOfTheSuccessor(t *testing.T) {
 	reader.wantListed("confirmed", "web-new@host")
 }
 
+// An agent stops publishing a namesake when it hears of its death. A reader may get that change before the death.
+func TestAPredecessorThatOnlyItsSuccessorKnowsToBeDeadStaysHidden(t *testing.T) {
+	for _, sameAddress := range []bool{true, false} {
+		for _, deathFirst := range []bool{true, false} {
+			reader, old, heir := rebuilt(t, sameAddress)
+			reader.receive(heir, Write{Key: VersionKey, Value: []byte("v0.6.0-dev")})
+			heir.notices(heir)
+			reader.hear(old, doubted)
+			reader.wantListed("suspected", "web-new@host")
+			news := []func(){
+				func() { reader.receive(heir, Write{Key: namesakesKey}) },
+				func() { reader.hear(old, func(m *view.Member) { m.State, m.Standing = member.Dead, member.Replaced }) },
+			}
+			if deathFirst {
+				slices.Reverse(news)
+			}
+			for _, arrive := range news {
+				arrive()
+				reader.wantListed("the successor has heard of the death", "web-new@host")
+			}
+			reader.hear(old, func(m *view.Member) { m.State, m.Standing = member.Suspect, old.self.Standing })
+			reader.wantListed("it is back, and the other has not seen it since", "web-old@host")
+		}
+	}
+}
+
 func TestNamesakesThatWereRefusedAreWrittenAgain(t *testing.T) {
 	reader, old, _ := rebuilt(t, false)
 	old.Advance(old.r.now)
