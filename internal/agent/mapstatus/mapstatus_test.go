@@ -15,8 +15,10 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/internal/agent/problem"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testseed"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
@@ -393,4 +395,17 @@ func TestARunningMemberWithoutItsMapIsNotCalledStopped(t *testing.T) {
 		}
 		c.await("the member has stopped", func(s api.MapStatus) bool { return states(s) == "n3 serving, n4 stopped" })
 	})
+}
+
+func TestTheStateOfAnAbsentMemberFollowsItsNode(t *testing.T) {
+	holders := []holder{{status: &sharding.Status{Absent: []sharding.Absent{{ID: member.NodeID{1}, Name: "n1"}}}}}
+	for state, want := range map[member.State]string{
+		member.Alive: "unopened", member.Suspect: "silent", member.Dead: "dead", member.Left: "stopped",
+		0: "stopped", // this agent has never met it
+	} {
+		rows := withAbsent(nil, holders, func(member.NodeID) (hearsay.Member, bool) { return hearsay.Member{State: state}, state != 0 })
+		if len(rows) != 1 || rows[0].State != want {
+			t.Errorf("%v: got %+v, want %s", state, rows, want)
+		}
+	}
 }

@@ -97,6 +97,7 @@ func TestDashboardShowsAHandOverAndABusyMember(t *testing.T) {
 			{Name: "a", ID: "1", State: "serving", Reported: true, Busy: true, Bytes: 1536, MaxBytes: 1 << 30, CallsPerSecond: 1200},
 			{Name: "b", ID: "2", State: "copying", Reported: true, MaxBytes: 1 << 30, Moving: 56},
 			{Name: "c", ID: "3", State: "serving"},
+			{Name: "d", ID: "4", State: "unopened"},
 		},
 	}})
 	if err != nil {
@@ -108,6 +109,10 @@ func TestDashboardShowsAHandOverAndABusyMember(t *testing.T) {
 	}`))
 	p.visit("maps", "56 of 256 shards are moving", "200 of 256 shards are in place", "busy", "1.5 KiB of 1 GiB", "1,200", "copying", "Release 0.11")
 	p.wait("the bar shows the progress", `document.querySelector(".handover progress").position === 200 / 256`)
+	p.wait("a member without the map is not taken for one of 0.11", `(() => {
+		const cells = document.querySelector(".sharded tbody").lastChild.cells;
+		return cells[1].textContent === "unopened" && cells[3].textContent === "";
+	})()`)
 	p.accessible("hand-over")
 	p.blameless()
 }
