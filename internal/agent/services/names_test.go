@@ -273,6 +273,24 @@ func TestAPredecessorThatOnlyItsSuccessorKnowsToBeDeadStaysHidden(t *testing.T) 
 	}
 }
 
+func TestWhatAHolderHasSeenCountsOnlyWhileBothClaimTheName(t *testing.T) {
+	for _, holderIsAway := range []bool{true, false} {
+		reader, old, heir := rebuilt(t, false)
+		heir.notices(heir)
+		old.notices(heir)
+		reader.receive(old, Write{Key: namesakesKey})
+		reader.wantListed("both run", "web-new@ID web-old@host")
+		away := heir
+		if holderIsAway {
+			away = old
+		}
+		reader.hear(away, func(m *view.Member) { m.Name = "other" })
+		reader.hear(away, func(m *view.Member) { m.Name = "host" })
+		reader.hear(old, doubted)
+		reader.wantListed("the holder seems to have ended", "web-new@host")
+	}
+}
+
 func TestNamesakesThatWereRefusedAreWrittenAgain(t *testing.T) {
 	reader, old, _ := rebuilt(t, false)
 	old.Advance(old.r.now)
