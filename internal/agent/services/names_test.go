@@ -291,6 +291,14 @@ func TestWhatAHolderHasSeenCountsOnlyWhileBothClaimTheName(t *testing.T) {
 	}
 }
 
+func TestAListOfOtherNamesakesCountsOnlyIfItIsFull(t *testing.T) {
+	for count, want := range map[int]string{namesakesMax - 1: "web-old@host", namesakesMax: "web-new@ID web-old@host"} {
+		reader, old, _ := rebuilt(t, false)
+		reader.receive(old, Write{Key: namesakesKey, Value: []byte(strings.Join(slices.Repeat([]string{"another"}, count), ","))})
+		reader.wantListed("the holder has seen others", want)
+	}
+}
+
 func TestNamesakesThatWereRefusedAreWrittenAgain(t *testing.T) {
 	reader, old, _ := rebuilt(t, false)
 	old.Advance(old.r.now)
