@@ -26,7 +26,7 @@ type host struct {
 	displaced bool           // another member has answered at addr since it stopped being reachable
 	// namesakes is what it publishes under namesakesKey.
 	namesakes string
-	// seenBy has the members that had its ID among their earlier namesakes, since both began to claim its name.
+	// seenBy has the namesakes that have published its ID before. An entry ends when either host gives up the name.
 	seenBy map[member.NodeID]bool
 
 	suspected bool      // see situation
