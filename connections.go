@@ -20,8 +20,6 @@ var (
 	ErrListenerName = connections.ErrName
 	// ErrNotListening: the member has no listener of this name.
 	ErrNotListening = connections.ErrNotListening
-	// ErrTooOld: the member runs a release that has no connections.
-	ErrTooOld = connections.ErrTooOld
 	// ErrTooManyConnections: one of the two nodes has reached a limit for this name; see [Node.Listen].
 	ErrTooManyConnections = connections.ErrTooMany
 )
@@ -60,7 +58,7 @@ func (n *Node) Listen(name string) (net.Listener, error) {
 // after a Write has timed out.
 //
 // Errors:
-//   - [ErrUnknownMember], [ErrGone], [ErrTooOld]: by this node's list of members, so they come at once.
+//   - [ErrUnknownMember], [ErrGone]: by this node's list of members, so they come at once.
 //   - [ErrNotListening], [ErrTooManyConnections].
 //   - [ErrRefused]: one node does not list the present run of the other as a live member, even after two seconds.
 //   - [ErrListenerName], [ErrLeft], [ErrClosed], and the errors of the context, the network and the handshake.

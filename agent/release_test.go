@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -95,10 +96,21 @@ var written = map[string]struct {
 		checkServices(t, a)
 		checkKeys(t, a, "527ec66c", "c18575f9")
 		checkStoredQuery(t, clientOf(t, a))
-		if got := a.Node().Facts("types").Counter("reset").Value(); got != 2 {
-			t.Errorf("the counter whose reset has crossed an addition is %d, want 2", got)
-		}
+		checkCrossedReset(t, a)
 	}},
+	"5c9f4f1": {"d638e881", func(t *testing.T, a *Agent) {
+		checkServices(t, a)
+		checkKeys(t, a, "dd3bb74d", "513ec9d3")
+		checkStoredQuery(t, clientOf(t, a))
+		checkCrossedReset(t, a)
+	}},
+}
+
+func checkCrossedReset(t *testing.T, a *Agent) {
+	t.Helper()
+	if got := a.Node().Facts("types").Counter("reset").Value(); got != 2 {
+		t.Errorf("the counter whose reset has crossed an addition is %d, want 2", got)
+	}
 }
 
 func TestOnlyItsOwnerGetsTheDataOfARelease(t *testing.T) {
@@ -216,6 +228,61 @@ func checkStoredQuery(t *testing.T, c *client.Client) {
 	if err != nil || q.Service.Service != "web" || !slices.Equal(q.Service.Tags, []string{"blue"}) {
 		t.Errorf("the stored query is %+v, %v, want one for web with the tag blue", q, err)
 	}
+}
+
+func TestTimelinesOfEveryReleaseAreWhole(t *testing.T) {
+	testsize.Slow(t)
+	testsize.Medium(t)
+	for _, release := range releases.Since(t, "5c9f4f1") {
+		cfgA, cfgB := leftBy(t, release)
+		cfgA.KVHistory = []string{"config/"}
+		stored := storedEntries(t, cfgA.DataDir)
+		a := start(t, cfgA)
+		cfgB.Seeds = []string{gossipOf(a)}
+		start(t, cfgB)
+		must(t, a.Node().WaitReady(t.Context()))
+		c := clientOf(t, a)
+
+		timeline, err := c.Timeline(t.Context(), client.TimelineOptions{})
+		must(t, err)
+		for _, want := range stored {
+			isSame := func(got api.TimelineEntry) bool {
+				got.Text = "" // it is not stored
+				return got == want
+			}
+			if !slices.ContainsFunc(timeline.Entries, isSame) {
+				t.Errorf("%s: the timeline lacks %+v", release, want)
+			}
+		}
+
+		history, err := c.History(t.Context(), "config/mode")
+		must(t, err)
+		isOldValue := func(c api.KVChange) bool { return c.Writer == "a" && c.Value != nil && string(*c.Value) == "light" }
+		if !slices.ContainsFunc(history.Changes, isOldValue) {
+			t.Errorf("%s: the history lacks the overwritten value: %+v", release, history.Changes)
+		}
+	}
+}
+
+// storedEntries returns the entries in the files of a timeline, without using the package that reads them.
+func storedEntries(t *testing.T, dataDir string) (entries []api.TimelineEntry) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(dataDir, "timeline", "entries-*"))
+	must(t, err)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		for _, line := range slices.Collect(strings.Lines(string(text)))[1:] { // the first line has the format
+			_, object, _ := strings.Cut(line, " ")
+			var e api.TimelineEntry
+			must(t, json.Unmarshal([]byte(object), &e))
+			entries = append(entries, e)
+		}
+	}
+	if len(entries) == 0 {
+		t.Fatal("no entries are stored")
+	}
+	return entries
 }
 
 const managementToken = "the-management-token-of-the-test"

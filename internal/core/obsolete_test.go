@@ -14,9 +14,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-const tooOld = "node1 runs a release before 0.11, which is too old: upgrade all members to 0.11 first"
+const tooOld = "node1 runs a release before 0.12, which is too old: upgrade all members to 0.12 first"
 
-// oldRecord returns the record that a node of release 0.10 signs in an epoch.
+// oldRecord returns the record that a node of release 0.11 signs in an epoch.
 func (p person) oldRecord(epoch member.Epoch) *wire.Record {
 	r := p.record(member.Claim{Epoch: epoch, State: member.Alive})
 	r.Protocol = wire.ProtocolOldest - 1

@@ -278,9 +278,9 @@ func TestASignedRecordReadsItsFields(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := anyRecord(t).(*wire.Record)
 		s := wire.SignedRecord(r.AppendBody(nil))
-		if s.ID() != r.ID || s.PublicKey() != r.PublicKey || s.Protocol() != r.Protocol || s.Claim() != r.Claim ||
+		if s.ID() != r.ID || s.PublicKey() != r.PublicKey || s.Claim() != r.Claim ||
 			s.Name() != r.Name || s.Addr() != r.Addrs[0] || !slices.Equal(s.AppendAddrs(nil), r.Addrs) || !s.IsAt(r.Addrs[len(r.Addrs)-1].Addr()) || s.Anchor() != r.Anchor {
-			t.Errorf("%s has ID %v, protocol %d, %v, name %q", r.Describe(), s.ID(), s.Protocol(), s.Claim(), s.Name())
+			t.Errorf("%s has ID %v, %v, name %q", r.Describe(), s.ID(), s.Claim(), s.Name())
 		}
 	})
 }

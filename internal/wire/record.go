@@ -99,9 +99,6 @@ func (r SignedRecord) PublicKey() [PublicKeySize]byte {
 	return [PublicKeySize]byte([]byte(r[member.NodeIDSize:protocolAt]))
 }
 
-// Protocol returns [Record.Protocol].
-func (r SignedRecord) Protocol() Protocol { return Protocol(r[protocolAt]) }
-
 // Claim returns [Record.Claim].
 func (r SignedRecord) Claim() member.Claim {
 	c, _ := r.claim()

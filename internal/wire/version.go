@@ -9,12 +9,10 @@ type Protocol uint8
 const (
 	// ProtocolVersion is the version that this code speaks.
 	ProtocolVersion Protocol = 10
-	// ProtocolConnections is the first version that accepts the connections of programs.
-	ProtocolConnections Protocol = 10
 	// ProtocolOldest is the oldest version that a live member may speak.
-	ProtocolOldest Protocol = 9
+	ProtocolOldest Protocol = 10
 	// ReleaseOldest is the first release that speaks [ProtocolOldest].
-	ReleaseOldest = "0.11"
+	ReleaseOldest = "0.12"
 )
 
 // Obsolete reports whether a version is older than [ProtocolOldest].

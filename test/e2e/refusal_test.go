@@ -41,7 +41,7 @@ func TestAnAgentThatSkipsAReleaseSaysWhichOneItNeeds(t *testing.T) {
 	for _, args := range [][]string{{"info"}, {"doctor"}, {"kv", "get", "k"}, {"kv", "put", "k", "unseen"}} {
 		code, stdout, stderr := command(t, append(args, "--http", skipped.web)...)
 		text := stdout + stderr
-		if !strings.Contains(text, "this host needs 0.11 first") || (code == exitDone && args[0] != "info") {
+		if !strings.Contains(text, "this host needs 0.12 first") || (code == exitDone && args[0] != "info") {
 			t.Errorf("%v: exit code %d, and no advice in:\n%s", args, code, text)
 		}
 		for _, misleading := range []string{"bootstrap", "force-leave", "hearsay join", "outdated"} {

@@ -106,7 +106,7 @@ var faults = map[api.ProblemCode]struct {
 	api.ProblemExpulsionUnfinished: {"an expulsion is unfinished", func(s *Sight) {
 		s.Expelling = true
 	}},
-	api.ProblemReleaseSkipped: {"this host needs 0.11 first", func(s *Sight) {
+	api.ProblemReleaseSkipped: {"this host needs 0.12 first", func(s *Sight) {
 		s.Loading, s.OldRelease, s.JoinProblem = door.Unloaded{Cause: door.ErrOldCluster}, "n1 is too old", "n1 is not admitted"
 	}},
 	api.ProblemJoinFailing:  {"wrong_cluster", func(s *Sight) { s.JoinProblem = "wrong_cluster" }},

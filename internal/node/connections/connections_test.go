@@ -8,7 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -16,29 +15,20 @@ import (
 
 // The tests with whole nodes are in test/api.
 
-// oldMembers lists every member as alive, with the protocol of the last release without connections.
-type oldMembers struct{}
+// liveMembers lists every member as alive.
+type liveMembers struct{}
 
-func (oldMembers) Self() view.Member                    { return view.Member{State: member.Alive} }
-func (oldMembers) Protocol(member.NodeID) wire.Protocol { return wire.ProtocolConnections - 1 }
-func (oldMembers) Edition() uint64                      { return 1 }
+func (liveMembers) Self() view.Member { return view.Member{State: member.Alive} }
+func (liveMembers) Edition() uint64   { return 1 }
 
-func (oldMembers) LookupID(id member.NodeID) (view.Member, bool) {
+func (liveMembers) LookupID(id member.NodeID) (view.Member, bool) {
 	return view.Member{ID: id, State: member.Alive}, true
-}
-
-func TestAnOldMemberIsNotDialed(t *testing.T) {
-	table := New(Config{Ring: seal.DevRing("test"), Members: func() Members { return oldMembers{} }}) // it has no transport
-	defer table.Close()
-	if _, err := table.Dial(t.Context(), member.NodeID{1}, "api"); !errors.Is(err, ErrTooOld) {
-		t.Errorf("got %v", err)
-	}
 }
 
 // The reader comes before the connection's goroutine has begun to read the rest.
 func TestAReaderGetsTheLastBytesOfAPeerThatIsGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		table := New(Config{Ring: seal.DevRing("test"), Members: func() Members { return oldMembers{} }})
+		table := New(Config{Ring: seal.DevRing("test"), Members: func() Members { return liveMembers{} }})
 		defer table.Close()
 		near, far := net.Pipe()
 		socket := NewSocket(near)

@@ -7,7 +7,6 @@ import (
 	"net"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/view"
@@ -51,8 +50,6 @@ func (t *Table) target(id member.NodeID) (view.Member, error) {
 		return m, view.ErrUnknownMember
 	case !isPresent(&m):
 		return m, view.ErrGone
-	case members.Protocol(id) < wire.ProtocolConnections:
-		return m, ErrTooOld
 	}
 	return m, nil
 }

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/transport"
@@ -23,7 +22,6 @@ const nameMax = 512
 var (
 	ErrName         = errors.New("unusable name for a listener")
 	ErrNotListening = errors.New("member has no listener of this name")
-	ErrTooOld       = errors.New("member runs a release without connections")
 	ErrTooMany      = errors.New("too many connections")
 )
 
@@ -39,7 +37,6 @@ var (
 type Members interface {
 	Self() view.Member
 	LookupID(member.NodeID) (view.Member, bool)
-	Protocol(member.NodeID) wire.Protocol
 	Edition() uint64 // differs between any two moments
 }
 
