@@ -1,6 +1,6 @@
 # One-line forwards: each target is the command to type without make.
 # A step of .ci/run that has the name of a target does the same job, at the size that suits CI.
-# `make test` needs Go and make, nothing else.
+# `make test` needs Go, make and a POSIX shell, such as Git Bash on Windows.
 
 GO   ?= go
 TOOL  = $(GO) tool -modfile=tools/go.mod
@@ -21,8 +21,6 @@ ifneq ($(MAKECMDGOALS)$(LARGE_TESTS),test)
 export GOFLAGS := $(shell tools/goflags)
 else
 export SMALL_TESTS ?= 1
-TOOLEXEC = -toolexec="'$(CURDIR)/tools/nodwarf'"
-NOINLINE = $(if $(SMALL_TESTS),tools/noinline)
 endif
 
 .PHONY: check test race lint pin vuln fuzz stores fleet spot swarm canary mutants model bench benchstat e2e golden cross test32 picture packages tag fmt
@@ -32,7 +30,7 @@ check: ## the rules of the tree; tests and the linter for the edited packages
 
 # The linter has vet.
 test: ## the small tests of all packages; SMALL_TESTS= adds the medium tests, and LARGE_TESTS=1 runs all
-	$(NOINLINE) $(GO) test $(TOOLEXEC) -vet=off -p $$(tools/jobs) -parallel $$(tools/jobs) $(PKG)
+	$(GO) test -vet=off -p $$(tools/jobs) -parallel $$(tools/jobs) $(PKG)
 
 # The detector would make each of the hundreds of commands in the scripts of cmd/hearsay sleep for a
 # second at its end.
@@ -45,7 +43,7 @@ lint: ## the rules of .golangci.yml; the first run builds the linter
 pin: ## make pin MODULE=compat/memberlist lets a module for users require the newest commit of main in this branch
 	tools/pin $$(git merge-base HEAD main) $(or $(MODULE),$(error name the MODULE that needs something new from the root module))
 
-vuln: ## known vulnerabilities in what users install and import; needs vuln.go.dev, and is no gate
+vuln: ## known vulnerabilities in what users install and import; needs vuln.go.dev, so only the nightly workflow runs it
 	for module in . $$(tools/pin --list); do tools/pinned $$module run golang.org/x/vuln/cmd/govulncheck@latest ./... || exit; done
 
 fuzz: ## each fuzz target for FUZZ executions, from its corpus
