@@ -51,3 +51,44 @@ jobs:
         with:
           init-shell: none
       - run: .ci/run ${{ matrix.arguments }}
+
+  # New advisories appear without any change here, so they must not fail a change.
+  vuln:
+    name: make vuln
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the modules for users require earlier commits of the root module
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.27"
+          check-latest: true # the scan includes the standard library
+      - run: make vuln
+
+  systems:
+    name: make test on ${{ matrix.runner }}
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    defaults:
+      run:
+        shell: bash # on Windows this is Git Bash, whose sh then runs the recipes of make
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.27"
+          cache: false # Go would otherwise reuse the test results of an earlier night
+      - if: runner.os == 'Windows'
+        run: choco install make --yes --no-progress
+      - run: make test
