@@ -131,6 +131,15 @@ func describeAge(subject string, data staleness) string {
 	return "the data of " + subject + " is " + age + " (" + cause + ")"
 }
 
+// adviseBootstrap returns a remark for an agent that has met no member since its restart, and otherwise "". If that agent is the last
+// of its cluster, nothing but a bootstrap makes it current.
+func adviseBootstrap(data staleness) string {
+	if data.Cause != string(hearsay.StaleNeverSynced) {
+		return ""
+	}
+	return " (if the other members are gone for good, run hearsay bootstrap at this agent)"
+}
+
 // check refuses the data of a subject if it is too old.
 func (l ageLimit) check(subject string, data staleness) error {
 	if !l.isSet() || data.Age <= l.most {

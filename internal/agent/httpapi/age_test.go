@@ -230,3 +230,16 @@ func TestAStaleAgentRefusesARestore(t *testing.T) {
 	age.set(0)
 	a.check([]step{{master, "POST", "/v1/hearsay/kv/restore", backup, 200, ""}})
 }
+
+func TestOnlyAnAgentThatHasMetNobodyAdvisesABootstrap(t *testing.T) {
+	for cause, want := range map[hearsay.StaleCause]string{hearsay.StaleNeverSynced: "hearsay bootstrap", hearsay.StaleMinority: "!bootstrap"} {
+		a := ruledAgent(t, "self", tokens.Enforce, func(c *Config) {
+			c.Freshness = func() hearsay.Freshness { return hearsay.Freshness{Age: time.Second, Cause: cause} }
+		})
+		a.check([]step{
+			{master, "GET", "/v1/hearsay/kv/backup", "", 500, want},
+			{master, "GET", "/v1/hearsay/kv", "", 500, want},
+			{master, "POST", "/v1/hearsay/kv/restore", a.must("GET", "/v1/hearsay/kv/backup?partial", ""), 500, want},
+		})
+	}
+}

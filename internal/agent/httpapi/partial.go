@@ -29,7 +29,9 @@ func (b *backend) checkComplete(w http.ResponseWriter, r *http.Request, what, pr
 	if err := cmp.Or(errPartial, errEtcd); err != nil {
 		return err
 	}
+	remedy := "remove the cause"
 	if data := b.staleness(); data.Age > 0 {
+		remedy += adviseBootstrap(data)
 		omitted = append(omitted, omission{http.StatusInternalServerError, api.ReasonStale, "may lack recent writes: " + describeAge("this agent", data)})
 	}
 	var texts []string
@@ -38,7 +40,7 @@ func (b *backend) checkComplete(w http.ResponseWriter, r *http.Request, what, pr
 	}
 	if len(omitted) > 0 && !partial {
 		return refuse(omitted[0].status, omitted[0].reason,
-			what+" is not complete: it "+strings.Join(texts, "; it ")+"; remove the cause, or accept that with --partial (over HTTP: ?partial)")
+			what+" is not complete: it "+strings.Join(texts, "; it ")+"; "+remedy+", or accept that with --partial (over HTTP: ?partial)")
 	}
 	if below := b.etcd.Prefixes().Below(prefix); below != nil {
 		text := "leaves out the keys below " + quote(below.String()) + ", which are stored in etcd"
