@@ -16,7 +16,7 @@ import (
 )
 
 type kvCmd struct {
-	Get     kvGetCmd     `cmd:"" help:"Print the value of a key. The exit code is 1 if the key does not exist."`
+	Get     kvGetCmd     `cmd:"" help:"Print the value of a key. The exit code is 1 if the key does not exist, and 3 for other failures."`
 	Put     kvPutCmd     `cmd:"" help:"Set the value of a key."`
 	Delete  kvDeleteCmd  `cmd:"" help:"Delete a key, or all keys with a given prefix."`
 	List    kvListCmd    `cmd:"" help:"List keys and values."`
@@ -48,20 +48,26 @@ type kvGetCmd struct {
 // Run prints the bytes as they are to a file or pipe. For a terminal it escapes control characters,
 // and adds a newline.
 func (c *kvGetCmd) Run(t *terminal) error {
-	return show(t, c.reading, c.read, func(t *terminal, entry kvEntry) error {
+	err := show(t, c.reading, c.read, func(t *terminal, entry kvEntry) error {
 		if isTerminal(t.stdout) {
 			return t.println(string(entry.Value))
 		}
 		return t.printf("%s", []byte(entry.Value))
 	})
+	return unlessMissing(t, err)
 }
 
 // read returns the value of the key or, if it has none, its counter, set or register.
 func (c *kvGetCmd) read(ctx context.Context, cl *client.Client) (kvEntry, error) {
 	pair, err := cl.Pair(ctx, c.Key)
 	if c.Key != "" && client.ReasonOf(err) == api.ReasonUnknownKey {
-		if found, _ := mergedIn(cl.WatchKey(ctx, c.Key)); len(found) > 0 { // else the first error says it best
+		found, errMerged := mergedIn(cl.WatchKey(ctx, c.Key))
+		cannotBeMerged := client.ReasonOf(errMerged) == api.ReasonBadKey // as in etcd, which has only plain values
+		switch {
+		case len(found) > 0:
 			return found[0], nil
+		case errMerged != nil && !cannotBeMerged:
+			return kvEntry{}, fmt.Errorf("look for a counter, set or register: %w", errMerged)
 		}
 	}
 	if c.JSON && err == nil {

@@ -18,7 +18,7 @@ import (
 
 // mapKeyCmds are the commands of "hearsay map" that read and write keys.
 type mapKeyCmds struct {
-	Get     mapGetCmd     `cmd:"" help:"Print the value of a key. The exit code is 1 if the key does not exist, and also if it is unavailable."`
+	Get     mapGetCmd     `cmd:"" help:"Print the value of a key. The exit code is 1 if the key does not exist, and 3 for other failures."`
 	Put     mapPutCmd     `cmd:"" help:"Set the value of a key."`
 	Delete  mapDeleteCmd  `cmd:"" help:"Delete a key, or all keys with a given prefix."`
 	List    mapListCmd    `cmd:"" help:"List keys and values."`
@@ -47,8 +47,10 @@ type mapGetCmd struct {
 	Key string `arg:""`
 }
 
-// Run prints the bytes as they are to a file or pipe. For a terminal it escapes control characters, and adds a newline.
-func (c *mapGetCmd) Run(t *terminal) error {
+func (c *mapGetCmd) Run(t *terminal) error { return unlessMissing(t, c.print(t)) }
+
+// print prints the bytes as they are to a file or pipe. For a terminal it escapes control characters, and adds a newline.
+func (c *mapGetCmd) print(t *terminal) error {
 	if c.All {
 		values := func(ctx context.Context, cl *client.Client) ([]api.MapEntry, error) {
 			return cl.Map(c.Name).Values(ctx, c.Key)

@@ -29,15 +29,16 @@ func TestACommandSaysOnceThatItsServerIsNoAgent(t *testing.T) {
 	}{
 		{"members", notFound, exitFailed, 1},
 		{"doctor", notFound, exitFailed, 1},
-		{"kv get k", notFound, exitFailed, 1},
+		{"kv get k", notFound, exitUndecided, 1},
+		{"map get m k", notFound, exitUndecided, 1},
 		{"kv watch", notFound, exitFailed, 1},
 		{"kv delete k", responding(http.StatusOK, "true", "Vary", "Accept-Encoding"), exitDone, 1},
 		{"acl token list", responding(http.StatusUnauthorized, "ACL support disabled"), exitFailed, 1},
 		{"info", page, exitFailed, 1},
 		{"info --wait 150ms", responding(http.StatusBadGateway, ""), exitFailed, 1},
 
-		{"kv get k", responding(http.StatusNotFound, "", "Content-Security-Policy", "default-src 'self'"), exitFailed, 0},
-		{"kv get k", responding(http.StatusNotFound, "", "Server", "proxy", "X-Content-Type-Options", "nosniff", "Cache-Control", "no-store"), exitFailed, 0},
+		{"kv get k", withoutKeys("Content-Security-Policy", "default-src 'self'"), exitFailed, 0},
+		{"kv get k", withoutKeys("Server", "proxy", "X-Content-Type-Options", "nosniff", "Cache-Control", "no-store"), exitFailed, 0},
 		{"members", responding(http.StatusTooManyRequests, "too many", "X-Hearsay-Reason", "connections"), exitFailed, 0},
 		{"members", responding(http.StatusBadRequest, "Client sent an HTTP request to an HTTPS server."), exitFailed, 0},
 	} {
@@ -47,6 +48,26 @@ func TestACommandSaysOnceThatItsServerIsNoAgent(t *testing.T) {
 		}
 		if c.command == "kv get k" && strings.Contains(stderr, "no such key") != (c.times == 0) {
 			t.Errorf("only an agent can say that a key is missing: %q", stderr)
+		}
+	}
+}
+
+// withoutKeys is an agent with an empty KV store, which sends some headers.
+func withoutKeys(header ...string) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/v1/kv/", responding(http.StatusNotFound, "", header...))
+	mux.Handle("/", responding(http.StatusOK, `data: {"kind":"current"}`+"\n\n", header...))
+	return mux
+}
+
+func TestAKeyThatMayBeACounterIsNotCalledMissing(t *testing.T) {
+	const reasonHeader = "X-Hearsay-Reason"
+	for reason, want := range map[string]int{"connections": exitUndecided, "bad_key": exitFailed} {
+		mux := http.NewServeMux()
+		mux.Handle("/v1/kv/", withoutKeys(reasonHeader, ""))
+		mux.Handle("/", responding(http.StatusBadRequest, "no watch", reasonHeader, reason))
+		if code, _, stderr := runAt(t, mux, "kv", "get", "k"); code != want {
+			t.Errorf("after a watch was refused with %s: exit code %d, %q", reason, code, stderr)
 		}
 	}
 }
