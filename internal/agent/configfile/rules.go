@@ -5,7 +5,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/dnsaddr"
@@ -13,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/setting"
+	"github.com/hearsay-gossip/hearsay/internal/base/duration"
 	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -81,14 +81,14 @@ func oneOf(choices ...string) func(string) error {
 }
 
 func notNegative(v string) error {
-	if d, err := time.ParseDuration(v); err != nil || d < 0 {
+	if d, err := duration.Parse(v); err != nil || d < 0 {
 		return errors.New("want a duration such as 30s, or 0 for no limit")
 	}
 	return nil
 }
 
 func positive(v string) error {
-	if d, err := time.ParseDuration(v); err != nil || d <= 0 {
+	if d, err := duration.Parse(v); err != nil || d <= 0 {
 		return errors.New("want a positive duration such as 5s")
 	}
 	return nil

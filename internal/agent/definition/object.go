@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/base/duration"
 	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 )
 
@@ -281,14 +282,11 @@ func (o *object) duration(names ...string) time.Duration {
 		}
 		return time.Duration(n)
 	}
-	d, err := time.ParseDuration(s)
+	d, err := duration.Parse(s)
 	if err != nil {
 		hint := ", such as \"10s\""
 		if _, err := strconv.Atoi(s); err == nil {
 			hint = fmt.Sprintf(": did you mean %q?", s+"s")
-		}
-		if days, err := strconv.Atoi(strings.TrimSuffix(s, "d")); err == nil && strings.HasSuffix(s, "d") {
-			hint = fmt.Sprintf(": did you mean %q?", strconv.Itoa(24*days)+"h")
 		}
 		o.r.fail(f.value.at, "%s %q is not a duration%s", f.name, s, hint)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
+	"github.com/hearsay-gossip/hearsay/internal/base/duration"
 )
 
 // staleness says how old the data of an answer may be, in this datacenter or another.
@@ -84,7 +85,7 @@ func (b *backend) limitOf(q url.Values, header http.Header) (ageLimit, error) {
 		limit.tighten(0, "consistent")
 	}
 	if text := q.Get("max_stale"); text != "" {
-		most, err := time.ParseDuration(text)
+		most, err := duration.Parse(text)
 		if err != nil {
 			return limit, invalid("max_stale", text)
 		}

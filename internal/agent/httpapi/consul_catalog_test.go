@@ -143,7 +143,7 @@ func TestRowsOfTheAgent(t *testing.T) {
 		{"E15", "PUT", "/v1/agent/service/register", `{"Name": "x", "Kind": "connect-proxy"}`, 501, `connect`},
 		{"E15", "PUT", "/v1/agent/service/register", `{"Name": "x", "Port": "eighty"}`, 400, `decode failed`},
 		{"E15", "PUT", "/v1/agent/service/register", `{"Name": "x", "Namespace": "other"}`, 400, `only the default`},
-		{"E15", "PUT", "/v1/agent/service/register", `{"Name": "x", "Check": {"TTL": "1d"}}`, 400, `did you mean "24h"`},
+		{"E15", "PUT", "/v1/agent/service/register", `{"Name": "x", "Check": {"TTL": "1w"}}`, 400, `is not a duration`},
 		{"E15", "PUT", "/v1/agent/service/register", `{"Name": "x", "Check": {"HTTP": "127.0.0.1:80", "Interval": "1s"}}`, 400, `not a URL`},
 		{"E15", "PUT", "/v1/agent/service/register", `{"Name": "x", "Check": {"TCP": "127.0.0.1", "Interval": "1s"}}`, 400, `not an address`},
 		{"E15", "PUT", "/v1/agent/service/register", `{"Name": "x", "Notes": "` + strings.Repeat("x", 1<<20) + `"}`, 413, `longer than 1048576 bytes`},

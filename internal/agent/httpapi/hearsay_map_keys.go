@@ -16,6 +16,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
+	"github.com/hearsay-gossip/hearsay/internal/base/duration"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
@@ -307,7 +308,7 @@ func mapTTLOf(q url.Values) (time.Duration, error) {
 	if !q.Has("ttl") {
 		return 0, nil
 	}
-	ttl, err := time.ParseDuration(q.Get("ttl"))
+	ttl, err := duration.Parse(q.Get("ttl"))
 	if err != nil || ttl <= 0 {
 		return 0, badRequest("ttl: want a duration above 0, such as 30s")
 	}

@@ -161,6 +161,10 @@ func TestABadRequestForAMapChangesNothing(t *testing.T) {
 		a.want(400, "GET", "keys?prefx=k", "")
 		a.want(413, "PUT", "keys/k", largest+"x")
 		a.has("k", largest)
+		a.want(200, "PUT", "keys/k?ttl=7d", "new")
+		if left := time.Until(a.has("k", "new").Expires); left.Round(time.Hour) != 7*24*time.Hour {
+			a.t.Errorf("a TTL of 7d ends in %v", left)
+		}
 	})
 }
 

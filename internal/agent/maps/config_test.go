@@ -15,6 +15,17 @@ func TestTheSettingIsReadOrExplained(t *testing.T) {
 		"a:max-bytes=1.5Gi b:max-bytes=2MB":        "[{a 0 0s 1610612736 false} {b 0 0s 2000000 false}] <nil>",
 		"a:max-bytes=4096:cache=false":             "[{a 0 0s 4096 false}] <nil>",
 
+		"a:ttl=7d b:max-bytes=4096 c:ttl=1h d": "[{a 0 168h0m0s 0 false} {b 0 0s 4096 false} {c 0 1h0m0s 0 false} {d 0 0s 0 false}] <nil>",
+		"GiB a:max-bytes=2MB 2027":             "] <nil>",
+
+		"a:max-bytes=2 GiB":       `"GiB" follows as another map`,
+		"a:max-bytes=2 gb:cache":  "follows as another map",
+		"a:max-bytes=2 gigabytes": "follows as another map",
+		"a:max-bytes=1 5GiB":      "follows as another map",
+		"a:max-bytes=1 000 000":   "follows as another map",
+		"a:ttl=1h 30m":            "follows as another map",
+		"a:ttl=7 days":            "follows as another map",
+
 		"a a:cache":         "named twice",
 		"a/b":               "want a name",
 		"a=b":               "want a name",

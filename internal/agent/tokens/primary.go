@@ -19,6 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 	"github.com/hearsay-gossip/hearsay/internal/agent/federation"
+	"github.com/hearsay-gossip/hearsay/internal/base/duration"
 	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 )
 
@@ -106,7 +107,7 @@ func (f *feed) of(now hearsay.FactSnapshot) *[buckets]bucket {
 // hashes of all, as a blocking query.
 func (s *Store) ServeFeed(w http.ResponseWriter, r *http.Request) {
 	q, now := r.URL.Query(), s.facts.Snapshot()
-	wait, _ := time.ParseDuration(q.Get("wait")) // 0 if there is none
+	wait, _ := duration.Parse(q.Get("wait")) // 0 if there is none
 	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
 	for newer := true; newer && strconv.FormatUint(indexOf(now), 10) == q.Get("index"); {
