@@ -21,8 +21,8 @@ func (c *Config) nodeMeta() (map[string][]byte, error) {
 		switch {
 		case !isPair || key == "" || key != strings.TrimSpace(key):
 			return nil, fmt.Errorf("node-meta %.200q: want KEY=VALUE", pair)
-		case key == "zone" || strings.HasPrefix(key, catalog.Prefix):
-			return nil, fmt.Errorf("node-meta %.200q: the keys zone and %s… belong to the agent; zone is a setting of its own", key, catalog.Prefix)
+		case key == "zone" || services.IsReserved(key):
+			return nil, fmt.Errorf("node-meta %.200q: the keys zone, hearsay/… and shard/… belong to the agent; zone is a setting of its own", key)
 		case len(key) > services.MetaKeyMax || len(value) > services.MetaValueMax:
 			return nil, fmt.Errorf("node-meta %.200q: a key has at most %d bytes, and a value %d", key, services.MetaKeyMax, services.MetaValueMax)
 		}

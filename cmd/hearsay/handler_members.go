@@ -12,6 +12,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 )
 
 // A watch of members remembers what it has told its reader, and tells only what differs from that. This holds for
@@ -62,7 +63,7 @@ func (l lives) isNews(e *api.Event) bool {
 		now.status = memberJoin
 		l[id] = now
 		return false
-	case kind == "", strings.HasPrefix(e.Key, "hearsay/"): // the latter are services and their checks
+	case kind == "", services.IsReserved(e.Key):
 		return false
 	case kind == memberUpdate:
 		now.status = was.status

@@ -157,7 +157,7 @@ func TopicNode(name string) Topic { return services.TopicNode(name) }
 // TopicServiceChecks covers the checks of all instances of a service.
 func TopicServiceChecks(name string) Topic { return services.TopicService(name) }
 
-// OwnsKey reports whether a key of metadata is reserved for the catalogue and the agent.
+// OwnsKey reports whether the catalogue or the agent publishes a key of metadata anew in each run.
 // Applications may use all others.
 func OwnsKey(key string) bool { return services.OwnsKey(key) }
 

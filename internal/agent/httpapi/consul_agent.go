@@ -19,6 +19,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/shapes"
 	"github.com/hearsay-gossip/hearsay/internal/agent/records"
 	"github.com/hearsay-gossip/hearsay/internal/agent/reload"
+	"github.com/hearsay-gossip/hearsay/internal/agent/services"
 	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -47,7 +48,7 @@ func (h *consulAgent) self(w http.ResponseWriter, _ *http.Request) error {
 		out.Coord = new(placeOf(&at))
 	}
 	for key, value := range h.node.MetaOf(self.ID) {
-		if !isOurs(key) {
+		if !services.IsReserved(key) {
 			out.Meta[key] = string(value)
 		}
 	}

@@ -410,6 +410,7 @@ func TestBadRequestsAreExplained(t *testing.T) {
 		{"PUT", v1 + "meta/closed", `{"value":"x"}`, nil, 503, `"reason":"closed"`},
 		{"PUT", v1 + "meta/k?cas=3", `{"value":"x"}`, nil, 501, `"reason":"needs_consensus"`},
 		{"DELETE", v1 + "meta/hearsay%2Fkeys", "", nil, 400, "reserved"},
+		{"PUT", v1 + "meta/hearsay%2Fmine", `{"value": "x"}`, nil, 400, "reserved"},
 		{"GET", v1 + "events?recent=maybe", "", nil, 400, "want true or false"},
 		{"DELETE", v1 + "meta/zone?cas=3", "", nil, 501, "Raft"},
 		{"PUT", v1 + "meta/k", `{"value":"x"}`, map[string]string{"If-Match": "3"}, 501, `"reason":"needs_consensus"`},

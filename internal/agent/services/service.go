@@ -120,7 +120,7 @@ type Node struct {
 	Address    string
 	Datacenter string
 	Tagged     map[string]string
-	// Meta is the metadata of the member, without the keys of the catalogue and without values that
+	// Meta is the metadata of the member, without the reserved keys and without values that
 	// are longer than MetaValueMax.
 	Meta map[string]string
 
