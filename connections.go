@@ -20,7 +20,7 @@ var (
 	ErrListenerName = connections.ErrName
 	// ErrNotListening: the member has no listener of this name.
 	ErrNotListening = connections.ErrNotListening
-	// ErrTooManyConnections: one of the two nodes has reached a limit for this name; see [Node.Listen].
+	// ErrTooManyConnections: the member's listener has reached a limit; see [Node.Listen].
 	ErrTooManyConnections = connections.ErrTooMany
 )
 
@@ -30,8 +30,8 @@ var (
 // packages of this module.
 //
 // Each name has its own limits, beyond which Dial fails with [ErrTooManyConnections]. A node accepts up to 4,096
-// connections for a name, of which 1,024 may come from one member and 256 may wait for Accept. It can dial as many.
-// Each connection takes a file descriptor and a goroutine.
+// connections for a name, of which 1,024 may come from one member and 256 may wait for Accept.
+// Only the node that accepts has limits. Each connection takes a file descriptor and a goroutine, until both sides have closed it.
 //
 // Closing the listener frees its name, and leaves the accepted connections open. After that, or when the node has
 // stopped, Accept returns [net.ErrClosed]. The errors of Listen are [ErrListenerName] and [ErrClosed].
@@ -46,7 +46,8 @@ func (n *Node) Listen(name string) (net.Listener, error) {
 // Dial opens a connection to a listener of a member, which may be this node; see [Node.Listen]. The connection is a TCP
 // connection of its own, on which both nodes have proven their identities and a ring key. It is encrypted with TLS unless
 // [Config.Insecure] is set. The context bounds Dial alone, not the life of the connection. Up to 32 dials to one listener
-// run at once, and further ones wait. Each gives up after ten seconds without an answer, as when a firewall drops TCP.
+// run at once, and further ones wait for up to two minutes. Each gives up after ten seconds without an answer, as when a
+// firewall drops TCP.
 //
 // A connection lasts while it is idle, and through key rotations. When the peer is listed as dead, left or
 // [view.Member.Unreachable], or has restarted, Write fails with [ErrGone]. Read does so too, within three seconds, after it has
@@ -55,7 +56,8 @@ func (n *Node) Listen(name string) (net.Listener, error) {
 //
 // Read returns [io.EOF] only if the peer has called Close, or the method CloseWrite that these connections share with
 // [net.TCPConn]. An insecure connection cannot tell that from a crash. Unlike a TLS connection, a connection remains usable
-// after a Write has timed out.
+// after a Write has timed out. Close does not wait, and what was written before it reaches a peer that keeps reading.
+// As over TCP, the peer may lose the rest if it sends bytes that are never read.
 //
 // Errors:
 //   - [ErrUnknownMember], [ErrGone]: by this node's list of members, so they come at once.

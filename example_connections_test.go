@@ -15,6 +15,9 @@ import (
 )
 
 // A member serves HTTP on its gossip port. The client takes the host of a URL as the name of a member.
+//
+// A gRPC client dials in the same way, with grpc.WithContextDialer. Its target is "passthrough:///web-1", since gRPC would
+// otherwise look the name up in DNS.
 func ExampleNode_Listen() {
 	ctx := context.Background()
 	cfg := hearsay.Local()
@@ -38,6 +41,9 @@ func ExampleNode_Listen() {
 	defer server.Shutdown(ctx)
 
 	client := &http.Client{Transport: &http.Transport{
+		// A listener takes 1,024 connections from one member. With this limit, further requests wait and do not fail.
+		MaxConnsPerHost:     512,
+		MaxIdleConnsPerHost: 512,
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			name, _, _ := net.SplitHostPort(address)
 			m, known := node.Lookup(name)

@@ -173,7 +173,7 @@ func TestASocketStaysOpenUntilThePeerHasClosedItsEndToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far, tap := connectTapped(t)
 		mustSucceed(t, near.Close(), errorOf(io.ReadAll(far)))
-		synctest.Sleep(time.Second)
+		synctest.Sleep(time.Hour)
 		wasClosed := tap.isClosed.Load()
 		mustSucceed(t, far.Close())
 		synctest.Sleep(time.Second)

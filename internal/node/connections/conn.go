@@ -19,11 +19,12 @@ import (
 // Readers and writers take turns through channels, so that none of them waits for a mutex of TLS. Virtual time would
 // stand still meanwhile.
 type conn struct {
+	table         *Table
 	proven        *seal.Conn
 	socket        *Socket
 	local, remote view.Addr
 	epoch         uint64 // of the peer
-	release       func() // stops counting the connection against the limits
+	release       func() // stops counting an accepted connection against the limits
 
 	sealed  bool
 	key     seal.KeyID                    // that the peer has proven last; the table's lock guards it
@@ -51,11 +52,13 @@ var errWriteClosed = errors.New("the connection is closed for writing")
 // newConn makes a connection of a stream whose greetings have been exchanged.
 func (t *Table) newConn(proven *seal.Conn, socket *Socket, peer *view.Member, name string) *conn {
 	c := &conn{
+		table:   t,
 		proven:  proven,
 		socket:  socket,
 		local:   t.localAddr(name),
 		remote:  view.Addr{ID: peer.ID, Name: peer.Name, Listener: name},
 		epoch:   peer.Epoch,
+		release: func() {},
 		holdFor: holdMin + min(time.Since(socket.created), seal.HandshakeTimeout),
 		reading: make(chan struct{}, 1),
 		writing: make(chan struct{}, 1),

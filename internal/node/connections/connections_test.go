@@ -5,8 +5,10 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/seal"
@@ -36,11 +38,42 @@ func TestAReaderGetsTheLastBytesOfAPeerThatIsGone(t *testing.T) {
 		c.end(view.ErrGone)
 		go func() {
 			synctest.Wait()
-			go c.run(t.Context())
+			go c.run()
 			_, _ = io.WriteString(far, "last words") // the reader checks what has arrived
 		}()
 		if got, err := io.ReadAll(c); string(got) != "last words" || !errors.Is(err, view.ErrGone) {
 			t.Errorf("got %q and %v", got, err)
+		}
+	})
+}
+
+func TestAPeerThatNeverClosesKeepsALimitedNumberOfSocketsOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := New(Config{Ring: seal.DevRing("test"), Members: func() Members { return liveMembers{} }})
+		var waiting [2]atomic.Int64
+		linger := func(peer byte) {
+			near, _ := net.Pipe()
+			socket := NewSocket(near)
+			c := table.newConn(&seal.Conn{Conn: socket}, socket, &view.Member{ID: member.NodeID{1, peer}}, "api")
+			waiting[peer].Add(1)
+			go func() {
+				c.linger()
+				waiting[peer].Add(-1)
+			}()
+		}
+		for range peerConnsMax + 10 {
+			linger(0)
+		}
+		synctest.Wait()
+		linger(1)
+		synctest.Sleep(time.Hour)
+		if careless, other := waiting[0].Load(), waiting[1].Load(); careless != peerConnsMax || other != 1 {
+			t.Errorf("%d sockets wait for the member, and %d for another one", careless, other)
+		}
+		table.Close()
+		synctest.Sleep(time.Second)
+		if len(table.usage) > 0 {
+			t.Errorf("after the stop, %v is still counted", table.usage)
 		}
 	})
 }

@@ -23,16 +23,10 @@ func (t *Table) Dial(ctx context.Context, to member.NodeID, name string) (net.Co
 	if _, err := t.target(to); err != nil {
 		return nil, err
 	}
-	turns, release, err := t.reserveDial(to, name)
+	c, err := t.dialInTurn(ctx, to, name)
 	if err != nil {
-		return nil, err
-	}
-	c, err := t.dialInTurn(ctx, turns, to, name)
-	if err != nil {
-		release()
 		return nil, t.explain(ctx, to, err)
 	}
-	c.release = release
 	t.add(c)
 	return c, nil
 }
@@ -68,25 +62,13 @@ func (t *Table) explain(ctx context.Context, to member.NodeID, err error) error 
 	return err
 }
 
-func (t *Table) reserveDial(to member.NodeID, name string) (turns chan struct{}, release func(), err error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	a := account{name: name, dialed: true, peer: to}
-	release, err = t.reserve(a)
+// dialInTurn waits for its turn, and then opens a connection.
+func (t *Table) dialInTurn(ctx context.Context, to member.NodeID, name string) (*conn, error) {
+	done, err := t.awaitTurn(ctx, destination{peer: to, name: name})
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return t.usage[a].handshakes, release, nil
-}
-
-// dialInTurn waits until there is room for a token in turns, and then opens a connection.
-func (t *Table) dialInTurn(ctx context.Context, turns chan struct{}, to member.NodeID, name string) (*conn, error) {
-	select {
-	case turns <- struct{}{}:
-		defer func() { <-turns }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
+	defer done()
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()

@@ -10,6 +10,7 @@
 //   - The node has not expelled the peer.
 //   - The peer has proven a key that is still in the ring (keys.go).
 //
-// Limits apply to each name, so a program that exhausts one name leaves the others usable. The streams of the
-// protocol have limits of their own, which a connection counts against only during its handshake.
+// The side that accepts limits the connections of each name, so a program that exhausts one name leaves the others
+// usable. The side that dials only paces its handshakes (turns.go). The streams of the protocol have limits of their own,
+// which a connection counts against only during its handshake.
 package connections

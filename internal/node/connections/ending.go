@@ -5,16 +5,17 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
 const (
-	// closeFlush is how long a closed connection waits for room for its last bytes. Linux keeps a closed socket
-	// whose peer reads nothing for about as long.
+	// closeFlush is how long the peer of a closed connection may read nothing before the last bytes are given up.
+	// Linux keeps such a socket for about as long.
 	closeFlush = 2 * time.Minute
-	// closeLinger is how long it then waits for the peer's end; see linger.
+	// closeLinger is how long the connection then waits for the peer's end, if too many others are waiting; see linger.
 	closeLinger = 5 * time.Second
 	// stopFlush and stopLinger take their places when the node stops.
 	stopFlush  = time.Second
@@ -57,8 +58,7 @@ func (c *conn) abort(cause error) {
 }
 
 // run is the goroutine of a connection. It finishes writes that have timed out, and closes the socket in the end.
-// The context ends when the node stops.
-func (c *conn) run(ctx context.Context) {
+func (c *conn) run() {
 	defer close(c.done)
 	defer c.socket.discard()
 	for !isClosed(c.ended) {
@@ -73,7 +73,7 @@ func (c *conn) run(ctx context.Context) {
 	}
 	switch cause := c.err(); {
 	case cause == net.ErrClosed: //nolint:errorlint // errStopped wraps it
-		c.finish(ctx)
+		c.finish()
 	case errors.Is(cause, view.ErrGone):
 		c.salvage()
 	}
@@ -88,7 +88,7 @@ func (c *conn) setFlushing(flushing bool) {
 
 // finish sends the last bytes of a connection that the program has closed, and then the end of TLS.
 // It keeps both turns, since no call needs them any more.
-func (c *conn) finish(ctx context.Context) {
+func (c *conn) finish() {
 	c.reading <- struct{}{}
 	select {
 	case c.writing <- struct{}{}:
@@ -97,26 +97,49 @@ func (c *conn) finish(ctx context.Context) {
 	if c.sealed && c.closeWrite() != nil {
 		return
 	}
-	if !within(ctx, c.socket.raw.SetWriteDeadline, closeFlush, stopFlush, c.socket.flush) {
-		return
-	}
-	if c.sealed && !c.sawEOF.Load() {
-		within(ctx, c.socket.raw.SetReadDeadline, closeLinger, stopLinger, c.linger)
+	if c.flushRest() == nil && c.sealed && !c.sawEOF.Load() {
+		c.linger()
 	}
 }
 
-// within runs a step under a deadline, which gets shorter when the node stops. It reports whether the step has succeeded.
-func within(ctx context.Context, setDeadline func(time.Time) error, usual, stopping time.Duration, step func() error) bool {
-	_ = setDeadline(time.Now().Add(usual)) // if the stream is closed, the step fails
-	defer context.AfterFunc(ctx, func() { _ = setDeadline(time.Now().Add(stopping)) })()
-	return step() == nil
+// flushRest sends the last bytes of a closed connection, for as long as the peer keeps reading.
+func (c *conn) flushRest() error {
+	s := c.socket
+	for round := 0; ; round++ {
+		before := s.sent
+		err := c.within(s.raw.SetWriteDeadline, time.Now().Add(closeFlush), stopFlush, s.flush)
+		// The system wakes a writer only when much of its buffer is free. So what a slow peer has
+		// read during one round may show only in the next.
+		mayBeReading := round == 0 || s.sent > before
+		if !errors.Is(err, os.ErrDeadlineExceeded) || !mayBeReading || c.table.ctx.Err() != nil {
+			return err
+		}
+	}
 }
 
 // linger waits for the peer's end of TLS. To the system those are bytes like any other. If they arrived at a closed
 // socket, it would reset the connection, and drop what it has not delivered yet.
-func (c *conn) linger() error {
-	_, err := c.socket.raw.Read(make([]byte, 64))
-	return err
+//
+// Nothing shows how much the peer has still to read, so the wait has no deadline. It ends when the peer writes, closes or
+// is gone. A peer that never closes its connections could take all file descriptors, so their number is limited instead.
+func (c *conn) linger() {
+	var deadline time.Time
+	if release, ok := c.table.reserveLinger(c); ok {
+		defer release()
+	} else {
+		deadline = time.Now().Add(closeLinger)
+	}
+	_ = c.within(c.socket.raw.SetReadDeadline, deadline, stopLinger, func() error { // the socket is closed in any case
+		_, err := c.socket.raw.Read(make([]byte, 64))
+		return err
+	})
+}
+
+// within runs a step under a deadline. Once the node stops, the step has only the time given by stopping.
+func (c *conn) within(setDeadline func(time.Time) error, deadline time.Time, stopping time.Duration, step func() error) error {
+	_ = setDeadline(deadline) // if the stream is closed, the step fails
+	defer context.AfterFunc(c.table.ctx, func() { _ = setDeadline(time.Now().Add(stopping)) })()
+	return step()
 }
 
 // salvage reads what a peer has sent before it went, so that the socket can be closed although the program reads slowly.

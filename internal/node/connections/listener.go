@@ -146,8 +146,8 @@ func (t *Table) admit(from member.NodeID, name string) (l *listener, release fun
 	if len(l.backlog)+l.answering >= backlogMax {
 		return nil, nil, tooMany
 	}
-	release, err := t.reserve(account{name: name, peer: from})
-	if err != nil {
+	release, ok := t.reserve(account{name: name, peer: from})
+	if !ok {
 		return nil, nil, tooMany
 	}
 	l.answering++

@@ -40,6 +40,7 @@ type Socket struct {
 
 	// These belong to the goroutine whose turn it is to write.
 	sending *bytes.Buffer // what a flush has left after a timeout
+	sent    int64         // how many bytes the stream has taken from flushes
 	broken  error         // any other error of a flush; nothing is sent after it
 
 	// These belong to the goroutine whose turn it is to read. Once restErr is set, reads return rest, and then that error.
@@ -90,7 +91,8 @@ func (s *Socket) flush() error {
 			return s.broken
 		}
 		if s.broken == nil {
-			_, err := s.sending.WriteTo(s.raw)
+			n, err := s.sending.WriteTo(s.raw)
+			s.sent += n
 			if errors.Is(err, os.ErrDeadlineExceeded) {
 				return err
 			}

@@ -61,6 +61,7 @@ type Table struct {
 	listeners map[string]*listener
 	peers     map[member.NodeID]*peer
 	usage     usage
+	queues    map[destination]*dialQueue
 	keys      []seal.KeyID // of the ring, the primary one first
 }
 
@@ -78,6 +79,7 @@ func New(cfg Config) *Table {
 		listeners: make(map[string]*listener),
 		peers:     make(map[member.NodeID]*peer),
 		usage:     make(usage),
+		queues:    make(map[destination]*dialQueue),
 		keys:      cfg.Ring.KeyIDs(),
 	}
 	t.ctx, t.stop = context.WithCancel(context.Background())
@@ -129,7 +131,7 @@ func (t *Table) add(c *conn) {
 
 // supervise runs the goroutine of a connection, and then forgets the connection.
 func (t *Table) supervise(c *conn) {
-	c.run(t.ctx)
+	c.run()
 	c.release()
 	t.mu.Lock()
 	defer t.mu.Unlock()
