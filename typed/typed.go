@@ -29,9 +29,13 @@
 //   - A field that cannot be decoded, such as a non-nil error, or a number type that has MarshalText but no UnmarshalText.
 //   - A struct that has fields but would be stored without any, because none is exported. Locks and fields with the tag
 //     `json:"-"` do not count as fields.
+//   - A struct with an exported field that would be lost, unless the field has the tag `json:"-"` or an outer field
+//     shadows it. For example, a struct that embeds [time.Time] inherits its MarshalJSON, which stores only the time.
+//     And if two embedded structs both have a field ID, neither is stored.
+//   - A protobuf message with hidden fields, as protoc-gen-go generates for edition 2024. Use a [Codec] that calls proto.Marshal.
 //
-// All other values are encoded as by encoding/json, which leaves out unexported fields. A type's own MarshalJSON
-// decides which of its fields are stored.
+// All other values are encoded as by encoding/json, which leaves out unexported fields. If a type declares a method such as
+// MarshalJSON itself, that method decides which of its fields are stored.
 package typed
 
 import (

@@ -81,6 +81,9 @@ func (c checker) value(v reflect.Value, s *shape) *fault {
 	if c.skips(s) {
 		return nil
 	}
+	if s.lost != nil && s.kind == reflect.Struct {
+		return s.lost.fault()
+	}
 	if s.hollow && !s.encodes {
 		return hollow(s.typ)
 	}
@@ -199,9 +202,12 @@ func (c checker) entries(v reflect.Value, s *shape) *fault {
 	}
 	for entry := v.MapRange(); entry.Next(); {
 		var f *fault
-		if c.findStrings && !isUTF8Key(entry.Key(), s.key) {
+		switch {
+		case s.lost != nil:
+			f = s.lost.fault()
+		case c.findStrings && !isUTF8Key(entry.Key(), s.key):
 			f = notUTF8("map key")
-		} else {
+		default:
 			f = c.value(entry.Value(), s.elem)
 		}
 		if f != nil {

@@ -205,7 +205,7 @@ func TestAStructThatWouldLoseAllItsFieldsIsRefused(t *testing.T) {
 	refused(t, struct {
 		left
 		right
-	}{}, "without its fields")
+	}{}, "field left.N")
 
 	accepted(t, map[string]struct{}{"a": {}})
 	accepted(t, hasStats{})

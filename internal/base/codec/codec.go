@@ -1,8 +1,8 @@
 // Package codec is the default codec of the packages typed and shard.
 //
 // It writes and reads the same bytes as encoding/json, but refuses to write a value that would come back damaged
-// (check.go). It can also carry the fields of another release of a program through a change of the value: unknown.go
-// finds them, carry.go puts them into the new value, and match.go decides which elements of two lists are the same.
+// (check.go, lost.go). It can also carry the fields of another release of a program through a change of the value:
+// unknown.go finds them, carry.go puts them into the new value, and match.go decides which elements of two lists are the same.
 package codec
 
 import (
@@ -27,8 +27,8 @@ var (
 type JSON[T any] struct{}
 
 // Encode returns what [json.Marshal] does. In addition to the errors of that function, it fails for a string that is
-// not UTF-8, a number that would be rounded, a field that cannot be decoded, and a struct that has fields but would be
-// stored without any.
+// not UTF-8, a number that would be rounded, a field that cannot be decoded, an exported field that would be lost, a
+// protobuf message with hidden fields, and a struct that has fields but would be stored without any.
 func (JSON[T]) Encode(value T) ([]byte, error) {
 	boxed := any(value)
 	text, err := jsonv2.Marshal(boxed, onlyUTF8)

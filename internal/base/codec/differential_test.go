@@ -59,8 +59,9 @@ func (g generator) typ(depth int) reflect.Type {
 		return reflect.MapOf(reflect.TypeOf(pick[any](g, "", 0, netip.Addr{})), g.typ(depth-1))
 	}
 	fields := []reflect.StructField{{Name: "First", Type: g.typ(depth - 1)}}
-	for i := range g.IntN(4) {
-		tag := pick(g, "", "-", "-,", "a", "A", "<b>", "F1", ",omitempty", ",omitzero", "c,omitempty,omitzero", ",string", ",unheard")
+	tags := []string{"", "-", "-,", "a", "A", "<b>", "f1", ",omitempty", ",omitzero", "c,omitempty,omitzero", ",string", ",unheard"}
+	g.Shuffle(len(tags), func(i, j int) { tags[i], tags[j] = tags[j], tags[i] })
+	for i, tag := range tags[:g.IntN(4)] { // two fields with one name would be a fault
 		fields = append(fields, reflect.StructField{Name: fmt.Sprint("F", i), Type: g.typ(depth - 1), Tag: reflect.StructTag(`json:"` + tag + `"`)})
 	}
 	return reflect.StructOf(fields)

@@ -23,6 +23,12 @@ type field struct {
 
 // storedFields applies the rules of encoding/json, which does not export their result. Shallow fields come first.
 func storedFields(t reflect.Type) []*field {
+	all := visibleFields(t)
+	return slices.DeleteFunc(slices.Clone(all), func(f *field) bool { return slices.ContainsFunc(all, f.isHiddenBy) })
+}
+
+// visibleFields returns the fields that would be stored if no two had the same name.
+func visibleFields(t reflect.Type) []*field {
 	var all []*field
 	visits := map[reflect.Type]int{}
 	for queue := []*field{{typ: t}}; len(queue) > 0; queue = queue[1:] {
@@ -39,7 +45,7 @@ func storedFields(t reflect.Type) []*field {
 			}
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(f *field) bool { return slices.ContainsFunc(all, f.isHiddenBy) })
+	return all
 }
 
 // newField returns nil for a field that is ignored. For an embedded struct, the type of the result is that struct.

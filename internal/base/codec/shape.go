@@ -19,6 +19,7 @@ type shape struct {
 	fields    []*field          // of a struct: the fields that are stored
 	byName    map[string]*field // the same fields
 	rest      *field            // of a struct: the embedded map or raw value that takes all other names, if any
+	lost      *loss             // of a struct: a field that would not come back; of a map: such a field of its key
 
 	encodes bool // a method of the type encodes it
 	decodes bool // a method of the type decodes it
@@ -78,6 +79,9 @@ func (a analysis) shape(t reflect.Type, addressable bool) *shape {
 		s.key = a.shape(t.Key(), false)
 		s.elem = a.shape(t.Elem(), false)
 		s.trial = s.trial || (!s.decodes && !isSafeKey(t.Key()))
+		if !s.encodes && t.Key().Kind() == reflect.Struct {
+			s.lost = lossOf(t.Key(), nil, firstMethod(t.Key(), textEncoders), nil)
+		}
 	case reflect.Struct:
 		a.addFields(s, addressable)
 	}
@@ -97,6 +101,7 @@ func (a analysis) addFields(s *shape, addressable bool) {
 		}
 	}
 	s.hollow = len(s.fields) == 0 && hasData(s.typ, map[reflect.Type]bool{})
+	s.lost = lossOf(s.typ, s.fields, firstMethod(receiver(s.typ, addressable), encoders), firstMethod(reflect.PointerTo(s.typ), decoders))
 	for f := range s.typ.Fields() {
 		// A method that is promoted from such a field gets a nil receiver in a new value.
 		canBeNil := f.Type.Kind() == reflect.Pointer || f.Type.Kind() == reflect.Interface
@@ -106,11 +111,16 @@ func (a analysis) addFields(s *shape, addressable bool) {
 	}
 }
 
-func (s *shape) inspectMethods(addressable bool) {
-	pointer, receiver := reflect.PointerTo(s.typ), s.typ
+// receiver returns the type whose methods can encode a value of type t.
+func receiver(t reflect.Type, addressable bool) reflect.Type {
 	if addressable {
-		receiver = pointer
+		return reflect.PointerTo(t)
 	}
+	return t
+}
+
+func (s *shape) inspectMethods(addressable bool) {
+	pointer, receiver := reflect.PointerTo(s.typ), receiver(s.typ, addressable)
 	writesJSON := implements[json.Marshaler](receiver) || implements[jsonv2.MarshalerTo](receiver)
 	readsJSON := decodesJSON(pointer)
 	s.encodes = writesJSON || encodesText(receiver)
@@ -143,7 +153,7 @@ func (a analysis) spread() (changed bool) {
 			inherit(f.shape)
 		}
 		s.trial = s.trial || (s.decodes && s.hasAny) // the method may or may not round numbers
-		s.risky = s.risky || s.trial || (s.hollow && !s.encodes)
+		s.risky = s.risky || s.trial || s.lost != nil || (s.hollow && !s.encodes)
 		changed = changed || before != [...]bool{s.risky, s.hides, s.masks, s.hasAny}
 	}
 	return changed
