@@ -2,9 +2,7 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,7 +13,6 @@ type patch struct {
 	file     string
 	old, new string // old must occur once; $0 in new stands for it
 	add      string // declarations
-	former   string // the path of the file in the last release, if it has moved since then
 }
 
 // goPatches apply to the standard library.
@@ -71,15 +68,9 @@ func digest(public, message []byte) []byte {
 // treePatches apply to the measured code.
 var treePatches = []patch{
 	// An fdatasync counts as an fsync.
-	{
-		file: "internal/disk/snapshot/sync_linux.go", old: "func syncData(f *os.File) error {", new: "$0 return f.Sync();",
-		former: "internal/snapshot/sync_linux.go",
-	},
+	{file: "internal/disk/snapshot/sync_linux.go", old: "func syncData(f *os.File) error {", new: "$0 return f.Sync();"},
 	// The nodes of a process share a cache of good signatures, which would hide the checks of all but one of them.
-	{
-		file: "internal/base/sigcache/sigcache.go", old: "if !ed25519.Verify(pub, msg, sig) {", new: "return ed25519.Verify(pub, msg, sig); $0",
-		former: "internal/sigcache/sigcache.go",
-	},
+	{file: "internal/base/sigcache/sigcache.go", old: "if !ed25519.Verify(pub, msg, sig) {", new: "return ed25519.Verify(pub, msg, sig); $0"},
 }
 
 // overlay has the patched text of files, by path.
@@ -88,9 +79,6 @@ type overlay map[string]string
 func (o overlay) apply(root string, patches []patch) error {
 	for _, p := range patches {
 		path := filepath.Join(root, p.file)
-		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) && p.former != "" {
-			path = filepath.Join(root, p.former)
-		}
 		if o[path] == "" {
 			text, err := os.ReadFile(path)
 			if err != nil {
