@@ -172,8 +172,7 @@ func TestRecordsDecideInAnyOrder(t *testing.T) {
 		return [2]string{RoleKey + id(n), record(Policy{Name: fmt.Sprint("r", n), Grants: Grants{Policies: policies}})}
 	}
 	member := func(n int, secret string, roles ...string) [2]string {
-		text, _ := (&Token{Hash: HashOf(secret), Grants: Grants{Roles: roles}}).record()
-		return [2]string{TokenKey + id(n), text}
+		return [2]string{TokenKey + id(n), record(Token{Hash: HashOf(secret), Grants: Grants{Roles: roles}})}
 	}
 	records := [][2]string{
 		{PolicyKey + id(1), record(Policy{Name: "allow", Rules: allow})},
@@ -231,23 +230,17 @@ func TestRecordsDecideInAnyOrder(t *testing.T) {
 	})
 }
 
-// Release 0.4 ignores unknown fields, and reads a token only if its hash has 64 digits.
-func TestTheLastReleaseReadsOnlyTokensThatItUnderstands(t *testing.T) {
-	for _, c := range []struct {
-		grants   Grants
-		readable bool
-	}{
-		{Grants{Policies: []string{id(1)}, Services: []Identity{{Service: "web"}}}, true},
-		{Grants{Policies: []string{id(1)}, Roles: []string{id(2)}}, false},
-		{Grants{Templates: []Template{{Kind: dnsTemplate}}}, false},
-	} {
-		text, err := NewDirectory().AdmitToken(&Token{Accessor: id(3), Hash: HashOf("s"), Secret: "plain", Description: `"hash":"2:`, Grants: c.grants}, noon)
-		var old struct{ Hash string }
-		if err != nil || json.Unmarshal([]byte(text), &old) != nil {
-			t.Fatal(text, err)
-		}
-		if (len(old.Hash) == 64) != c.readable || strings.Contains(text, "plain") {
-			t.Errorf("%+v is stored as %s", c.grants, text)
+// Releases 0.5 to 0.12 put a mark before the hash of a token with roles or templates.
+func TestATokenIsStoredWithAPlainHashAndReadWithAMarkedOne(t *testing.T) {
+	token := Token{Accessor: id(3), Hash: HashOf("s"), Secret: "plain", Grants: Grants{Roles: []string{id(2)}}}
+	text, err := NewDirectory().AdmitToken(&token, noon)
+	if err != nil || !strings.Contains(text, fmt.Sprintf(`"hash":"%x"`, token.Hash[:])) || strings.Contains(text, "plain") {
+		t.Fatalf("it is stored as %s: %v", text, err)
+	}
+	for _, stored := range []string{text, strings.Replace(text, `"hash":"`, `"hash":"2:`, 1)} {
+		d := NewDirectory()
+		if _, err := d.Set(TokenKey+id(3), stored); err != nil || d.Holder(HashOf("s"), noon).Accessor != id(3) {
+			t.Errorf("the secret does not find %s: %v", stored, err)
 		}
 	}
 }

@@ -417,5 +417,6 @@ func (d *Directory) AdmitToken(t *Token, now time.Time) (record string, err erro
 		return "", fmt.Errorf("%w: the cluster has %d tokens; delete some, or let them expire", ErrFull, TokensMax)
 	}
 	t.markZones(nil)
-	return t.record()
+	text, err := json.Marshal(t)
+	return string(text), err
 }

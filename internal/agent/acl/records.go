@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -115,17 +114,8 @@ type Token struct {
 
 func (t *Token) expired(now time.Time) bool { return !t.Expires.IsZero() && !now.Before(t.Expires) }
 
-// extendedMark is before the hash of a token with roles or templates. To release 0.4 such a token is unreadable, and so
-// unknown. Otherwise it would ignore what the roles deny, and drop them in an update.
+// extendedMark is before the hash in the tokens with roles or templates that releases 0.5 to 0.12 have stored.
 const extendedMark = "2:"
-
-func (t *Token) record() (string, error) {
-	text, err := json.Marshal(t)
-	if len(t.Roles)+len(t.Templates) == 0 {
-		return string(text), err
-	}
-	return strings.Replace(string(text), `"hash":"`, `"hash":"`+extendedMark, 1), err
-}
 
 // Hash is what is stored of a secret. Secrets are random, so a fast hash without salt is enough.
 type Hash [sha256.Size]byte

@@ -21,11 +21,11 @@ import (
 // CopyIndex is the Changed of a record that was copied from Consul, until it is changed in hearsay.
 const CopyIndex = 1
 
-// IsCopy reports whether a token came from Consul. A change at an agent of release 0.5 loses that.
+// IsCopy reports whether a token came from Consul.
 func (t *Token) IsCopy() bool { return t.Changed == CopyIndex || t.Copied }
 
-// Revocation is the value of the record under [RevokedKey]. Release 0.5 takes any value for the revocation of that
-// one ID, and writes "1", which is the zero Revocation.
+// Revocation is the value of the record under [RevokedKey]. The zero Revocation is stored as "1", and revokes
+// only the ID in the key.
 type Revocation struct {
 	Time   uint64 // as Token.Created
 	Secret Hash   // zero unless the agent knew the ID as that of a token

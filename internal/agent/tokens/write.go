@@ -111,9 +111,6 @@ func (s *Store) putToken(ctx context.Context, t *acl.Token, prepare func(*acl.Di
 			}
 			return d.AdmitToken(t, now)
 		})
-		if err == nil && len(t.Roles)+len(t.Templates) > 0 { // the released answer of an agent in its initial sync
-			err = s.Ready()
-		}
 		if err != nil {
 			return err
 		}
