@@ -35,7 +35,7 @@ type MapMember struct {
 	// the member has not answered, "dead", or "stopped" if it has stopped with copies on its disk. It is "unopened" if its
 	// node runs, but has closed the map or has not joined it yet.
 	State string `json:"state"`
-	// Reported is set if the member has sent the numbers below. A member of release 0.11 sends none.
+	// Reported is set if the member has sent the numbers below.
 	Reported bool `json:"reported"`
 	Full     bool `json:"full"` // it refuses writes that add data
 	Busy     bool `json:"busy"` // it serves far more calls than the others

@@ -217,9 +217,6 @@ func mapMemberNote(m *api.MapStatus, one *api.MapMember) string {
 	if one.Busy {
 		notes = append(notes, "busy")
 	}
-	if !one.Reported && !slices.Contains([]string{"silent", "dead", "stopped", "unopened"}, one.State) {
-		notes = append(notes, "release 0.11")
-	}
 	return strings.Join(notes, ", ")
 }
 

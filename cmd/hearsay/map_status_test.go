@@ -12,7 +12,7 @@ func TestTheStatusOfAMapMarksItsMembersAndSaysWhatToDo(t *testing.T) {
 		Name: "carts\x1b", Summary: "37 of 256 shards are moving", Partial: true, Shards: 256, Keys: 500, Copies: 3, FewestCopies: 2, CallsPerSecond: 900, Lost: 4,
 		Members: []api.MapMember{
 			{Name: "a", Zone: "east", State: "serving", Reported: true, Busy: true, Keys: 500, Bytes: 1536, MaxBytes: 1024, CallsPerSecond: 900, Owned: 128, Moving: 37},
-			{Name: "b", State: "serving"},
+			{Name: "b", State: "silent"},
 			{Name: "c", State: "dead"},
 		},
 		Problems: []api.MapProblem{{Code: api.ProblemMapFull, Severity: api.SeverityCritical, Members: []string{"a"}, Cause: "it is full", Remedy: "Delete keys."}},
@@ -24,7 +24,7 @@ func TestTheStatusOfAMapMarksItsMembersAndSaysWhatToDo(t *testing.T) {
 	const want = `carts\x1b: 37 of 256 shards are moving; at least 500 keys, copies: 2 of 3, calls/s: 900; writes were lost in 4 of 256 shards
 MEMBER  STATE    ZONE  KEYS  MEMORY   LIMIT  CALLS/S  OWNS  MOVING  NOTE
 a       serving  east  500   1.5 KiB  1 KiB  900      128   37      full, busy
-b       serving  -     -     -        -      -        -     -       release 0.11
+b       silent   -     -     -        -      -        -     -
 c       dead     -     -     -        -      -        -     -
 map-full (critical): on a, it is full
   Delete keys.

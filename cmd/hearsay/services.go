@@ -153,7 +153,7 @@ func (c *checksCmd) read(ctx context.Context, cl *client.Client) ([]timedCheck, 
 		return nil, err
 	}
 	times, err := cl.ChecksSince(ctx)
-	if err != nil && client.ReasonOf(err) != api.ReasonNotFound { // an agent of the last release has no times
+	if err != nil {
 		return nil, err
 	}
 	since := make(map[[3]string]time.Time, len(times))

@@ -354,21 +354,20 @@ func TestAHandOverShowsItsProgress(t *testing.T) {
 	})
 }
 
-// A member of release 0.11 has a card without a protocol, and no handler.
-func TestAnOldMemberIsListedWithoutNumbers(t *testing.T) {
+func TestAMemberThatDoesNotAnswerIsListedWithoutNumbers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{t: t, Cluster: hearsaytest.New(t, hearsaytest.Options{Nodes: 2})}
-		card := fmt.Sprintf(`{"Epoch":%d,"Opening":1,"Run":7,"Zone":"","Phase":3,"Full":false,"Revision":4}`, c.Node(1).Self().Epoch)
+		card := fmt.Sprintf(`{"Epoch":%d,"Phase":3}`, c.Node(1).Self().Epoch)
 		err := errors.Join(c.Node(1).SetMeta(t.Context(), "shard/carts", []byte(card)), c.Node(1).SetMeta(t.Context(), "shard/other", []byte("no card")))
 		if err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
 		all := c.reader().All(t.Context(), everybody)
-		if len(all) != 1 || !all[0].Settled || !all[0].Partial || states(all[0]) != "n1 serving" || all[0].Members[0].Reported {
+		if len(all) != 1 || all[0].Settled || !all[0].Partial || states(all[0]) != "n1 silent" || all[0].Members[0].Reported {
 			t.Errorf("%+v", all)
 		}
-		if _, err := c.reader().Locate(t.Context(), "carts", "k", everybody); !errors.Is(err, ErrNoAnswer) || !strings.Contains(err.Error(), "0.11") {
+		if _, err := c.reader().Locate(t.Context(), "carts", "k", everybody); !errors.Is(err, ErrNoAnswer) {
 			t.Errorf("locate: %v", err)
 		}
 	})

@@ -46,8 +46,6 @@ type holder struct {
 // Live reports whether the member runs, and may have the map open.
 func (h *holder) Live() bool { return h.Member.Live() && h.failure == "" }
 
-func (h *holder) canAnswer() bool { return h.Live() && h.card.Protocol > 0 }
-
 // holdersAmong returns those of some members that had a map open when the node last heard of them, by the name of the map.
 func holdersAmong(node *hearsay.Node, members []hearsay.Member) map[string][]holder {
 	byID := make(map[member.NodeID]*hearsay.Member, len(members))
@@ -151,7 +149,7 @@ func (r Reader) holders() map[string][]holder {
 		}
 	}
 	for _, own := range append(owns, door.Inside.MapStatuses(r.Node)...) {
-		setOwn(own.Name, holder{Member: r.Node.Self(), card: sharding.Card{Phase: own.Phase, Protocol: 1}, status: &own})
+		setOwn(own.Name, holder{Member: r.Node.Self(), card: sharding.Card{Phase: own.Phase}, status: &own})
 	}
 	if r.NotHeld != nil { // last, so that a map which fails meanwhile is not missed
 		for name, cause := range r.NotHeld() {
@@ -203,7 +201,7 @@ func (r Reader) ask(ctx context.Context, all map[string][]holder) {
 	for name, holders := range all {
 		for i := range holders {
 			h := &holders[i]
-			if h.status != nil || !h.canAnswer() {
+			if h.status != nil || !h.Live() {
 				continue
 			}
 			asking.Go(func() {
@@ -233,13 +231,9 @@ func (r Reader) Locate(ctx context.Context, name, key string, sees func(name str
 	if err != nil {
 		return api.MapLocation{}, err
 	}
-	reason := "no member of the map is running"
-	if slices.ContainsFunc(holders, func(h holder) bool { return h.Live() }) {
-		reason = "its running members have release 0.11, which cannot tell"
-	}
-	holders = slices.DeleteFunc(holders, func(h holder) bool { return !h.canAnswer() })
+	holders = slices.DeleteFunc(holders, func(h holder) bool { return !h.Live() })
 	if len(holders) == 0 {
-		return api.MapLocation{}, fmt.Errorf("%w: %s", ErrNoAnswer, reason)
+		return api.MapLocation{}, fmt.Errorf("%w: no member of the map is running", ErrNoAnswer)
 	}
 	at, found := r.firstLocation(ctx, name, key, holders)
 	if !found {

@@ -42,7 +42,7 @@ func summarize(name string, holders []holder, lookup func(member.NodeID) (hearsa
 	for i := range holders {
 		h := &holders[i]
 		m := rowOf(h)
-		out.Partial = out.Partial || (h.Live() && h.status == nil)
+		out.Partial = out.Partial || h.isSilent()
 		if s := h.status; s != nil {
 			add(&out, s)
 			for _, shard := range s.Unsettled {
@@ -95,9 +95,7 @@ func (h *holder) phase() sharding.Phase {
 }
 
 // isSilent reports whether a member may run, but has given no sign of it.
-func (h *holder) isSilent() bool {
-	return h.Live() && h.status == nil && (h.canAnswer() || h.State == member.Suspect)
-}
+func (h *holder) isSilent() bool { return h.Live() && h.status == nil }
 
 func rowOf(h *holder) api.MapMember {
 	m := api.MapMember{Name: h.Name, ID: h.ID.String(), Zone: h.Zone, State: phaseNames[h.phase()]}
@@ -131,7 +129,7 @@ func markBusy(members []api.MapMember, total float64) {
 
 // judge says how far a map is. Its text names no member, so that any token may read it.
 func judge(out *api.MapStatus, holders []holder) (summary string, isSettled bool) {
-	var running, silent, changing, old int
+	var running, silent, changing int
 	layouts := map[uint64]bool{}
 	for i := range holders {
 		h := &holders[i]
@@ -147,8 +145,6 @@ func judge(out *api.MapStatus, holders []holder) (summary string, isSettled bool
 			silent++
 		case h.phase() != sharding.Serving:
 			changing++
-		case h.status == nil:
-			old++
 		default:
 			layouts[h.status.Layout] = true
 		}
@@ -166,8 +162,6 @@ func judge(out *api.MapStatus, holders []holder) (summary string, isSettled bool
 		return "members are starting or stopping", false
 	case len(layouts) > 1:
 		return "members do not agree yet on who holds the map", false
-	case old > 0:
-		return "settled, as far as members of release 0.11 tell", true
 	}
 	return "settled", true
 }

@@ -149,7 +149,6 @@ func scanShared[V any](s *scanner, field string, closing byte, known *seen[V]) (
 // records reads the services of a bucket.
 func (s *scanner) records() (all []*record) {
 	s.expect("[")
-	s.skip("null,") // release 0.11 begins each list with it
 	for more := true; more; more = s.more("]") {
 		r := new(record)
 		s.expect(`{"edition":`)

@@ -58,9 +58,6 @@ func TestTheScannerReadsWhatAgentsWrite(t *testing.T) {
 		if !scans(t, prefix, value) {
 			t.Errorf("%s is left to package json: %s", key, value)
 		}
-		if list, isList := strings.CutPrefix(string(value), "["); isList && !scans(t, prefix, []byte("[null,"+list)) {
-			t.Errorf("%s is left to package json as release 0.11 writes it: [null,%s", key, list)
-		}
 		for i := range value {
 			scans(t, prefix, value[:i])
 			for _, other := range []string{"", `"`, `\`, ",", "0", "}", "]", " ", "\xff", "\n", `\ud800`, `\b`} {
@@ -83,7 +80,7 @@ func TestInstancesShareWhatIsEqual(t *testing.T) {
 
 func FuzzScanner(f *testing.F) {
 	f.Add([]byte(strings.Join([]string{
-		`[null,{"edition":1,"service":{"id":"a","name":"a","tags":["x"],"port":1,"tagged":{"lan":{"address":"b"}},"meta":{"k":"v"},`,
+		`[{"edition":1,"service":{"id":"a","name":"a","tags":["x"],"port":1,"tagged":{"lan":{"address":"b"}},"meta":{"k":"v"},`,
 		`"weights":{"passing":1,"warning":1},"created":2},"checks":[{"id":"c","type":"ttl","lease":60}]}]`,
 	}, "")))
 	f.Add([]byte(`{"":"p1","c":"c05"}`))

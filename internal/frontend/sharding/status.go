@@ -4,9 +4,8 @@ import "github.com/hearsay-gossip/hearsay/member"
 
 // Card has those fields of a member's card that nodes outside the map read.
 type Card struct {
-	Epoch    uint64
-	Phase    Phase
-	Protocol int // 0 in release 0.11, which answers no request for its [Status]
+	Epoch uint64
+	Phase Phase
 }
 
 // HolderFact has those fields of a fact in [Namespace] that nodes outside the map read. The fact says that a member has keys of the

@@ -10,7 +10,7 @@ import (
 // On a narrow link one frame may take minutes. Only its receiver can tell that from a stream that hangs, since the
 // sender's system may have buffered all of it. So the receiver tells the sender, and both tell their nodes.
 //
-// Smaller frames would need an encoding that 0.5 and 0.6 cannot read. The kernel's count of acknowledged bytes
+// Smaller frames would need a new encoding. The kernel's count of acknowledged bytes
 // differs between systems, and says nothing behind a proxy.
 
 const (

@@ -96,7 +96,7 @@ func TestDashboardShowsAHandOverAndABusyMember(t *testing.T) {
 		Members: []api.MapMember{
 			{Name: "a", ID: "1", State: "serving", Reported: true, Busy: true, Bytes: 1536, MaxBytes: 1 << 30, CallsPerSecond: 1200},
 			{Name: "b", ID: "2", State: "copying", Reported: true, MaxBytes: 1 << 30, Moving: 56},
-			{Name: "c", ID: "3", State: "serving"},
+			{Name: "c", ID: "3", State: "silent"},
 			{Name: "d", ID: "4", State: "unopened"},
 		},
 	}})
@@ -107,9 +107,9 @@ func TestDashboardShowsAHandOverAndABusyMember(t *testing.T) {
 		const real = fetch;
 		window.fetch = async (url, options) => url.endsWith("/maps") ? new Response(`+quote(string(answer))+`) : real(url, options);
 	}`))
-	p.visit("maps", "56 of 256 shards are moving", "200 of 256 shards are in place", "busy", "1.5 KiB of 1 GiB", "1,200", "copying", "Release 0.11")
+	p.visit("maps", "56 of 256 shards are moving", "200 of 256 shards are in place", "busy", "1.5 KiB of 1 GiB", "1,200", "copying", "silent")
 	p.wait("the bar shows the progress", `document.querySelector(".handover progress").position === 200 / 256`)
-	p.wait("a member without the map is not taken for one of 0.11", `(() => {
+	p.wait("a member without the map has no numbers", `(() => {
 		const cells = document.querySelector(".sharded tbody").lastChild.cells;
 		return cells[1].textContent === "unopened" && cells[3].textContent === "";
 	})()`)

@@ -99,7 +99,7 @@ function row(map, m, mostCalls) {
 		h("td", {}, m.zone),
 	];
 	if (!m.reported) {
-		return h("tr", {}, ...cells, h("td", { colspan: 5, class: "quiet" }, m.state in absences ? "" : "Release 0.11 reports no numbers."));
+		return h("tr", {}, ...cells, h("td", { colspan: 5 }));
 	}
 	const memory = own.find((p) => p.code.endsWith("full"))?.severity ?? "alive";
 	return h("tr", {}, ...cells,

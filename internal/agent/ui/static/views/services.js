@@ -236,7 +236,7 @@ function isRemote(c, cluster) {
 function outputOf(c, cluster) {
 	const isCut = new Blob([c.Output]).size > publishedMax - 4 && isRemote(c, cluster);
 	return [
-		h("div", { class: "code output" }, c.CheckID === "serfHealth" ? withClocks(c.Output) : c.Output || c.Notes, isCut && !c.Output.endsWith("…") && " …"), // 0.11 sets no mark
+		h("div", { class: "code output" }, c.CheckID === "serfHealth" ? withClocks(c.Output) : c.Output || c.Notes),
 		isCut && h("small", { class: "quiet" }, `Only the first ${publishedMax} bytes are shared. The dashboard of the agent that runs the check shows more.`),
 	];
 }
