@@ -18,8 +18,7 @@ import (
 )
 
 // Map is one member's access to a sharded map. Its methods are safe for concurrent use. A call waits for the key's
-// owner until its context ends, but at most a minute. A call that release 0.11 lacks fails with [hearsay.ErrTooOld] if
-// the key's owner runs that release.
+// owner until its context ends, but at most a minute.
 type Map[V any] struct {
 	hinged
 	name   string
@@ -220,8 +219,7 @@ func (m *Map[V]) WaitSettled(ctx context.Context) error {
 // the hand-over, which goes on for as long as ctx allows. If ctx has already ended, as that of a signal has, Close allows it 20 s.
 //
 // A member with a disk keeps its copies there, so that it fetches only the differences when it returns. It hands over just what leaves two running
-// copies of each key, in two zones where possible, and as far as the others have room. Beside a member of release 0.11, it hands over
-// everything and keeps nothing. [Remove] deletes the files.
+// copies of each key, in two zones where possible, and as far as the others have room. [Remove] deletes the files.
 //
 // The map is closed whatever the result. The error wraps [ErrLastCopy] if keys are left without a running copy, unless they are on the disk
 // and no other member goes on. Further calls of Close wait for the first, and return its result.

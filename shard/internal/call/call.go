@@ -120,10 +120,8 @@ func (c *Caller) Run(ctx context.Context, key, name string, argument []byte, exp
 	q.Name, q.Value, q.Expiry = name, argument, expiry
 	began := c.now()
 	r, err := c.do(ctx, q)
-	if errors.Is(err, errNoOperation) || errors.Is(err, hearsay.ErrTooOld) {
-		if !errors.Is(err, ErrUncertain) {
-			return "", false, nil
-		}
+	if errors.Is(err, errNoOperation) && !errors.Is(err, ErrUncertain) {
+		return "", false, nil
 	}
 	c.count(opCall, q.Shard, began, &err)
 	return r.Value, true, err

@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
 	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
@@ -169,12 +166,6 @@ func (c *Caller) commit(ctx context.Context, get *message.Request, tag string, e
 	q := swapOf(get, tag, edit)
 	q.Token = token
 	_, uncertain, err := c.try(ctx, q)
-	if q.Op == message.Check && errors.Is(err, hearsay.ErrTooOld) {
-		var now string
-		if _, now, err = c.read(ctx, get); err == nil && now != tag {
-			err = errConflict
-		}
-	}
 	return outcome{err: err, uncertain: uncertain && err != nil}
 }
 
@@ -218,7 +209,7 @@ func (c *Caller) lineUp(ctx context.Context, get *message.Request, f Change, isS
 
 // takeTurns serves the line of a key until that is empty.
 func (c *Caller) takeTurns(s *shard, get *message.Request, u *updates) {
-	for conflicts := 0; ; {
+	for {
 		isRunning := false
 		s.withUpdates(get.Key, func(u *updates) {
 			u.isRunning = len(u.line) > 0
@@ -227,24 +218,14 @@ func (c *Caller) takeTurns(s *shard, get *message.Request, u *updates) {
 		if !isRunning {
 			return
 		}
-		began := time.Now()
-		if err := c.takeTurn(s, get, u); errors.Is(err, errConflict) {
-			// An owner of 0.11 gives no turns. Rivals pause for a few attempts' time, so that they do not collide again.
-			sleep.For(c.ctx, rand.N(1+min(time.Since(began)*time.Duration(min(conflicts, 8)), pace.PauseMax)))
-			conflicts++
-		} else {
-			conflicts = 0
-		}
+		c.takeTurn(s, get, u)
 	}
 }
 
 // takeTurn gets a turn, runs the functions of the callers in line, and tells them the outcome.
-func (c *Caller) takeTurn(s *shard, get *message.Request, u *updates) error {
+func (c *Caller) takeTurn(s *shard, get *message.Request, u *updates) {
 	token := roster.RandomID()
 	entry, tag, err := c.read(c.ctx, &message.Request{Op: message.Turn, Key: get.Key, Shard: get.Shard, Token: token})
-	if errors.Is(err, hearsay.ErrTooOld) {
-		entry, tag, err = c.read(c.ctx, get)
-	}
 	s.mu.Lock()
 	n := min(len(u.line), turnCallers)
 	callers := u.line[:n:n]
@@ -266,7 +247,6 @@ func (c *Caller) takeTurn(s *shard, get *message.Request, u *updates) error {
 		default: // it was too slow, and has been told so
 		}
 	}
-	return o.err
 }
 
 // runInTurn passes an entry from one caller to the next. It returns the last edit, and how many callers have had their chance.

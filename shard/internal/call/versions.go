@@ -77,7 +77,7 @@ func (c *Caller) EditIf(ctx context.Context, key string, edit message.Edit, hold
 	}
 }
 
-// tagAfter returns the tag of a key after the edit that has a dot. An owner of 0.11 names no dot.
+// tagAfter returns the tag of a key after the edit that has a dot.
 func tagAfter(edit message.Edit, dot replica.Dot) string {
 	if edit.Action != message.Set || dot.N == 0 {
 		return ""

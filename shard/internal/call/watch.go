@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
@@ -96,12 +95,12 @@ func (s *shard) unsubscribe(key string, f *feed) {
 
 // follow keeps a feed up to date until ctx ends.
 func (c *Caller) follow(ctx context.Context, s *shard, key string, f *feed) {
-	name, mustPoll := roster.RandomID(), false
+	name := roster.RandomID()
 	for ctx.Err() == nil {
 		q := c.request(message.Get, key)
 		read, interrupt := context.WithCancel(ctx)
 		s.mu.Lock()
-		if !f.isWanted && f.err == nil && !mustPoll {
+		if !f.isWanted && f.err == nil {
 			q.Op, q.Lane, q.Version, f.interrupt = message.Watch, name, f.tag, interrupt
 		}
 		f.isWanted = false
@@ -109,10 +108,9 @@ func (c *Caller) follow(ctx context.Context, s *shard, key string, f *feed) {
 		s.mu.Unlock()
 
 		entry, tag, err := c.read(read, q)
-		mustPoll = errors.Is(err, hearsay.ErrTooOld)
 		s.mu.Lock()
 		f.interrupt = nil
-		if read.Err() == nil && !mustPoll {
+		if read.Err() == nil {
 			entry.Key = key
 			f.entry, f.tag, f.err, f.ended = entry, tag, err, f.begun
 		}

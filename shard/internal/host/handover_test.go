@@ -186,7 +186,6 @@ func TestAnOwnerReleasesACopyOnlyWhenItIsNotNeeded(t *testing.T) {
 		"the owner's copy is incomplete": {
 			place.Card{Run: 4, Protocol: place.Protocol}, 2, func(l *lead, _ *message.Report) { l.complete = false }, message.Discard | message.Unavailable,
 		},
-		"nor does the last release learn that": {onDisk, 2, func(l *lead, _ *message.Report) { l.complete = false }, message.Discard},
 	} {
 		l := leadOfThree(t)
 		l.secure, l.view.peers = 2, map[uint64]*peer{2: {}, 4: {}}

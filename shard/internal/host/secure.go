@@ -43,7 +43,6 @@ type removal struct {
 type waiter struct {
 	at       position
 	isWrite  bool
-	isBasic  bool // the caller is of release 0.11
 	since    tick
 	response message.Response
 	reply    message.Reply
@@ -84,7 +83,7 @@ func (l *lead) answer(c parked, r message.Response, at position, isWrite bool) {
 	if at > 0 {
 		r.Dot = replica.Dot{Writer: l.pen.Writer, N: uint64(at)}
 	}
-	w := waiter{at, isWrite, c.IsBasic, c.since, r, c.reply}
+	w := waiter{at, isWrite, c.since, r, c.reply}
 	switch {
 	case l.release(w):
 	case at > 0 && l.callerCounts(c.Request):
@@ -102,7 +101,7 @@ func (l *lead) release(w waiter) bool {
 		w.reply(w.response)
 	case w.at > l.copied || l.badDisks == "":
 		return false
-	case w.isBasic || l.view.hasCompany: // the caller tries again, until the member has stopped or a disk works
+	case l.view.hasCompany: // the caller tries again, until the member has stopped or a disk works
 		w.reply(message.Response{Status: message.Interrupted})
 	default:
 		w.reply(message.Response{Status: message.NoDisk, Value: l.badDisks})

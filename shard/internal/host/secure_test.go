@@ -133,7 +133,6 @@ func TestWithTooFewDisksACopiedChangeIsReadButNotAcknowledged(t *testing.T) {
 	}{
 		"a saved write":              {waiter{at: 2, isWrite: true}, false, message.OK},
 		"a copied write":             {waiter{at: 4, isWrite: true}, false, message.NoDisk},
-		"one of the last release":    {waiter{at: 4, isWrite: true, isBasic: true}, false, message.Interrupted},
 		"one at a stopping member":   {waiter{at: 4, isWrite: true}, true, message.Interrupted},
 		"a read of it":               {waiter{at: 4}, false, message.OK},
 		"a write that is not copied": {waiter{at: 5, isWrite: true}, false, waits},

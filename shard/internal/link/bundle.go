@@ -15,7 +15,7 @@ import (
 // further calls to that owner in a bundle, and sends them together. A call that finds nothing in flight leaves at once.
 //
 // A bundle is the receiver's run and the calls, and its answer is their number and a response for each. A batch is the receiver's run,
-// in the extended form also the sender's, and the changes. The extended forms have topics of their own.
+// the sender's run, and the changes.
 
 const (
 	// bundleDelay is the longest that a call waits for an earlier bundle. It matters if round trips are long, or the earlier bundle is stuck.
@@ -32,12 +32,8 @@ const (
 	ResultMax = 64 << 10
 )
 
-func topicOf(name string, isExtended bool) string {
-	if isExtended {
-		return name + "2"
-	}
-	return name
-}
+// The last parts of the topics. They are part of the protocol.
+const callsTopic, changesTopic = "call2", "changes2"
 
 type bundler struct {
 	mu       sync.Mutex
@@ -106,12 +102,11 @@ func (p *Peer) launch() {
 
 // sendBundle sends calls to an owner once, and replies to each.
 func (p *Peer) sendBundle(b *bundle) {
-	isExtended := p.IsExtended()
 	payload := field.AppendID(make([]byte, 0, 8+b.bytes), p.Run)
 	for _, q := range b.calls {
-		payload = q.AppendTo(payload, isExtended)
+		payload = q.AppendTo(payload)
 	}
-	answer, err := p.ask(p.ctx, topicOf("call", isExtended), payload, message.CallTimeout)
+	answer, err := p.ask(p.ctx, callsTopic, payload, message.CallTimeout)
 	in := field.Bytes{Rest: answer}
 	isWhole := in.Number() == uint64(len(b.calls))
 	failure := message.Interrupted
@@ -119,7 +114,7 @@ func (p *Peer) sendBundle(b *bundle) {
 		failure = message.Moved
 	}
 	for _, reply := range b.replies {
-		r := message.ReadResponse(&in, isExtended)
+		r := message.ReadResponse(&in)
 		if !isWhole || in.Err != nil {
 			r = message.Response{Status: failure}
 		}
@@ -128,49 +123,41 @@ func (p *Peer) sendBundle(b *bundle) {
 }
 
 func (p *Peer) sendBatch(b message.Batch) (message.Ack, error) {
-	isExtended := p.IsExtended()
-	payload := field.AppendID(nil, p.Run)
-	if isExtended {
-		payload = field.AppendID(payload, p.endpoint.run)
-	}
-	answer, err := p.ask(p.ctx, topicOf("changes", isExtended), b.AppendTo(payload, isExtended), RequestTimeout)
+	payload := field.AppendID(field.AppendID(nil, p.Run), p.endpoint.run)
+	answer, err := p.ask(p.ctx, changesTopic, b.AppendTo(payload), RequestTimeout)
 	if err != nil {
 		return message.Ack{}, err
 	}
-	return message.ReadAck(&field.Bytes{Rest: answer}, isExtended), nil
+	return message.ReadAck(&field.Bytes{Rest: answer}), nil
 }
 
 func (e *Endpoint) handleBundles() {
-	for _, isExtended := range []bool{false, true} {
-		e.handle(topicOf("call", isExtended), bundlesMax, func(ctx context.Context, payload []byte) ([]byte, error) {
-			in := field.Bytes{Rest: payload}
-			if !e.isRun(in.ID()) {
-				return nil, errRunOver
-			}
-			var calls []message.Request
-			for in.More() {
-				calls = append(calls, message.ReadRequest(&in, isExtended))
-			}
-			if in.Err != nil {
-				return nil, in.Err
-			}
-			return encodeResponses(e.serveBundle(ctx, calls), isExtended), nil
-		})
-		e.handle(topicOf("changes", isExtended), 0, func(_ context.Context, payload []byte) ([]byte, error) {
-			in, from := field.Bytes{Rest: payload}, uint64(0)
-			if !e.isRun(in.ID()) {
-				return nil, errRunOver
-			}
-			if isExtended {
-				from = in.ID()
-			}
-			b := message.ReadBatch(&in, isExtended)
-			if in.Err != nil {
-				return nil, in.Err
-			}
-			return e.server.Apply(from, b).AppendTo(nil, isExtended), nil
-		})
-	}
+	e.handle(callsTopic, bundlesMax, func(ctx context.Context, payload []byte) ([]byte, error) {
+		in := field.Bytes{Rest: payload}
+		if !e.isRun(in.ID()) {
+			return nil, errRunOver
+		}
+		var calls []message.Request
+		for in.More() {
+			calls = append(calls, message.ReadRequest(&in))
+		}
+		if in.Err != nil {
+			return nil, in.Err
+		}
+		return encodeResponses(e.serveBundle(ctx, calls)), nil
+	})
+	e.handle(changesTopic, 0, func(_ context.Context, payload []byte) ([]byte, error) {
+		in := field.Bytes{Rest: payload}
+		if !e.isRun(in.ID()) {
+			return nil, errRunOver
+		}
+		from := in.ID()
+		b := message.ReadBatch(&in)
+		if in.Err != nil {
+			return nil, in.Err
+		}
+		return e.server.Apply(from, b).AppendTo(nil), nil
+	})
 }
 
 // serveBundle returns a response for each call.
@@ -202,13 +189,13 @@ func (e *Endpoint) serveBundle(ctx context.Context, calls []message.Request) []m
 	return responses
 }
 
-func encodeResponses(responses []message.Response, isExtended bool) []byte {
+func encodeResponses(responses []message.Response) []byte {
 	b := field.AppendNumbers(nil, uint64(len(responses)))
 	for i, r := range responses {
 		if i > 0 && len(b)+len(r.Value) > message.AnswerMax { // a read, which retries alone
 			r = message.Response{Status: message.Moved}
 		}
-		b = r.AppendTo(b, isExtended)
+		b = r.AppendTo(b)
 	}
 	return b
 }

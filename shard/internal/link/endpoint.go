@@ -2,7 +2,7 @@
 //
 // Calls and changes travel over one connection for each pair of members, which both use (session.go). Copies of shards take a second
 // one, so that a hand-over delays no call (fetch.go). TCP's own window limits what is in flight. While a peer has no session,
-// because it is of release 0.11 or TCP does not reach it, the same messages travel as requests of the node (bundle.go). Only
+// because TCP does not reach it, the same messages travel as requests of the node (bundle.go). Only
 // [Peer] makes that choice. Letters, which are few and small, are always requests (letters.go).
 //
 // Each message names the run for which it is meant, since a member that has restarted or reopened the map has nothing of its earlier run.
@@ -28,7 +28,7 @@ import (
 type Server interface {
 	// Serve executes a call. The request is valid only until it returns.
 	Serve(q *message.Request, reply message.Reply)
-	// Apply applies the changes of a run, which is 0 for a member of release 0.11.
+	// Apply applies the changes of a run.
 	Apply(from uint64, b message.Batch) message.Ack
 	// Export returns a copy of a shard.
 	Export(message.Fetch) (io.Reader, error)
@@ -38,7 +38,7 @@ type Server interface {
 type Roster interface {
 	Self() place.Card
 	// Learn takes the card that the sender of a letter has enclosed.
-	Learn(place.Card)
+	Learn(...place.Card)
 	// NoteClosed says that the run of a peer has ended.
 	NoteClosed(*Peer)
 }

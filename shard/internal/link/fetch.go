@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
 // On a connection for copies, a member sends its questions as JSON, without waiting for the answers. Those follow in the same
@@ -26,10 +27,11 @@ const (
 var errObsolete = errors.New("the snapshot or its term is over")
 
 // Fetch asks the peer for a copy of a shard, and calls read with the stream.
-func (p *Peer) Fetch(ctx context.Context, q message.Fetch, read func(io.Reader) error) error {
+func (p *Peer) Fetch(ctx context.Context, c message.Claim, query replica.Query, read func(io.Reader) error) error {
+	q := message.Fetch{Claim: c, Extended: true, Query: query}
 	if p.session.Load() != nil {
-		if c := p.copies.connection(ctx, p); c != nil {
-			return c.fetch(q, read)
+		if conn := p.copies.connection(ctx, p); conn != nil {
+			return conn.fetch(q, read)
 		}
 	}
 	return p.fetchPages(ctx, q, read)

@@ -19,9 +19,6 @@ const RequestTimeout = time.Minute
 // errRunOver answers a request for a run that has ended. Members recognize it by its text.
 var errRunOver = errors.New("the map was closed")
 
-// errOfAgents keeps a program of release 0.11, which cannot tell an agent from its own kind, from joining their map.
-var errOfAgents = errors.New("agents hold this map, so give the program's map another name")
-
 // Letter is a kind of request whose body and answer are JSON.
 type Letter[In, Out any] struct {
 	Name    string
@@ -60,9 +57,6 @@ func open[T any](e *Endpoint, payload []byte) (from place.Card, body T, err erro
 		return from, body, errRunOver
 	}
 	e.roster.Learn(letter.From)
-	if letter.From.Protocol == 0 && e.roster.Self().Agent {
-		return from, body, errOfAgents
-	}
 	return letter.From, letter.Body, nil
 }
 

@@ -123,21 +123,6 @@ func TestWhatIsInFlightWhenASessionEndsIsUncertain(t *testing.T) {
 	}
 }
 
-// Release 0.11 would execute an unknown operation as a Put.
-func TestAMemberThatMayBeOfTheLastReleaseGetsNoNewKindOfCall(t *testing.T) {
-	p := endpointOf(t.Context(), 1, nil).Add(member.NodeID{2}, 2)
-	var got []message.Status
-	call := func() {
-		p.Call(&message.Request{Op: message.Check}, false, func(r message.Response) { got = append(got, r.Status) })
-	}
-	call()
-	p.SetProtocol(0)
-	call()
-	if want := []message.Status{message.Moved, message.TooOld}; !slices.Equal(got, want) {
-		t.Errorf("the caller gets %v, want %v", got, want)
-	}
-}
-
 func TestAConnectionForAnotherRunIsClosed(t *testing.T) {
 	for to, want := range map[uint64]error{2: nil, 3: io.EOF, 0: io.EOF} {
 		synctest.Test(t, func(t *testing.T) {
@@ -190,11 +175,11 @@ func TestCopiesOfAnySizeFollowEachOtherOnOneConnection(t *testing.T) {
 
 func FuzzSession(f *testing.F) {
 	s := newSession(nil, nil, 1)
-	s.add(frameCall, func(b []byte) []byte { return new(message.Request{Key: "k"}).AppendTo(append(b, 1), true) })
-	s.add(frameResponse, func(b []byte) []byte { return new(message.Response{Value: "v"}).AppendTo(append(b, 1), true) })
-	s.add(frameBatch, func(b []byte) []byte { return new(message.Batch{Parts: []message.Part{{}}}).AppendTo(b, true) })
+	s.add(frameCall, func(b []byte) []byte { return new(message.Request{Key: "k"}).AppendTo(append(b, 1)) })
+	s.add(frameResponse, func(b []byte) []byte { return new(message.Response{Value: "v"}).AppendTo(append(b, 1)) })
+	s.add(frameBatch, func(b []byte) []byte { return new(message.Batch{Parts: []message.Part{{}}}).AppendTo(b) })
 	s.add(framePing, nothing)
-	s.add(frameAck, func(b []byte) []byte { return message.Ack{Verdicts: []byte{0}}.AppendTo(b, true) })
+	s.add(frameAck, func(b []byte) []byte { return message.Ack{Verdicts: []byte{0}}.AppendTo(b) })
 	f.Add(*s.queue)
 	f.Fuzz(func(t *testing.T, frames []byte) {
 		s := newSession(endpointOf(t.Context(), 2, new(echo)), &script{in: bytes.NewReader(frames)}, 1)

@@ -22,7 +22,6 @@ type Peer struct {
 	endpoint *Endpoint
 	ctx      context.Context // ends when the member is no longer reachable
 	cancel   context.CancelFunc
-	release  atomic.Uint32
 	requests atomic.Pointer[requests]
 	bundler  bundler
 	copies   copies
@@ -38,13 +37,6 @@ type Peer struct {
 
 // Abandoned has the sizes of the unanswered writes to an owner whose callers have given up.
 type Abandoned struct{ Operations, Others atomic.Int64 }
-
-// What this member knows of a peer's release.
-const (
-	unknown = iota
-	basic
-	extended
-)
 
 // requests ends the requests to a peer that are in flight.
 type requests struct {
@@ -76,6 +68,9 @@ func (e *Endpoint) Add(id member.NodeID, run uint64) *Peer {
 	return p
 }
 
+// Connect keeps a session with the peer whenever TCP reaches it, until the peer is dropped.
+func (p *Peer) Connect() { go p.keepSession() }
+
 // Drop ends all that is in flight to the peer.
 func (p *Peer) Drop() {
 	p.cancel()
@@ -97,33 +92,13 @@ func (p *Peer) Reunite() {
 	}
 }
 
-// SetProtocol notes the version that the peer has itself announced.
-func (p *Peer) SetProtocol(version int) {
-	switch {
-	case version == 0:
-		p.release.Store(basic)
-	case p.release.Swap(extended) != extended:
-		go p.keepSession()
-	}
-}
-
-// IsExtended reports whether the peer is known to speak the extended forms.
-func (p *Peer) IsExtended() bool { return p.release.Load() == extended }
-
 // Call sends a request to the peer. The request must be valid only until Call returns. With alone, it does not share a
 // request of the node with other calls, which it would delay.
 func (p *Peer) Call(q *message.Request, alone bool, reply message.Reply) {
 	if s := p.session.Load(); s != nil && s.call(q, reply) {
 		return
 	}
-	switch release := p.release.Load(); {
-	case release == extended || !q.NeedsExtension():
-		p.callByRequest(q.Keep(), alone || q.Op > message.Withdraw, reply)
-	case release == basic:
-		reply(message.Response{Status: message.TooOld})
-	default:
-		reply(message.Response{Status: message.Moved})
-	}
+	p.callByRequest(q.Keep(), alone || q.Op > message.Withdraw, reply)
 }
 
 // Feed makes the peer get the changes of a source, whenever [Peer.Wake] announces some.

@@ -185,7 +185,7 @@ func (s *session) call(q *message.Request, reply message.Reply) bool {
 	if isOpen && !isBackedUp {
 		s.lastCall++
 		s.calls[s.lastCall] = openCall{reply, s.checks}
-		s.add(frameCall, func(b []byte) []byte { return q.AppendTo(field.AppendNumbers(b, s.lastCall), true) })
+		s.add(frameCall, func(b []byte) []byte { return q.AppendTo(field.AppendNumbers(b, s.lastCall)) })
 		s.watch()
 	}
 	isOnly := len(s.calls) == 1
@@ -319,7 +319,7 @@ func (s *session) gather() (b *[]byte, isOpen bool) {
 	}
 	if hasBatch {
 		frames, start := beginFrame(*b, frameBatch)
-		*b = endFrame(batch.AppendTo(frames, true), start)
+		*b = endFrame(batch.AppendTo(frames), start)
 	}
 	return b, isOpen
 }
@@ -370,21 +370,21 @@ func (s *session) execute(frame []byte) bool {
 	switch kind := frame[frameHead-1]; {
 	case kind == frameCall && server != nil:
 		number := in.Number()
-		if q := message.ReadRequest(in, true); in.Err == nil {
+		if q := message.ReadRequest(in); in.Err == nil {
 			op := q.Op
 			server.Serve(&q, func(r message.Response) { s.respond(number, op, r) })
 		}
 	case kind == frameResponse:
 		number := in.Number()
-		if r := message.ReadResponse(in, true); in.Err == nil {
+		if r := message.ReadResponse(in); in.Err == nil {
 			s.onResponse(number, r)
 		}
 	case kind == frameBatch && server != nil:
-		if b := message.ReadBatch(in, true); in.Err == nil {
+		if b := message.ReadBatch(in); in.Err == nil {
 			s.onBatch(b)
 		}
 	case kind == frameAck:
-		return s.onAck(message.ReadAck(in, true))
+		return s.onAck(message.ReadAck(in))
 	case kind == framePing:
 		s.send(framePong, nothing)
 	case kind != framePong:
@@ -401,7 +401,7 @@ func (s *session) respond(number uint64, to message.Op, r message.Response) {
 		r = message.Response{Status: message.Moved}
 	}
 	s.values += len(r.Value)
-	s.enqueue(frameResponse, func(b []byte) []byte { return r.AppendTo(field.AppendNumbers(b, number), true) })
+	s.enqueue(frameResponse, func(b []byte) []byte { return r.AppendTo(field.AppendNumbers(b, number)) })
 }
 
 func (s *session) onResponse(number uint64, r message.Response) {
@@ -417,7 +417,7 @@ func (s *session) onResponse(number uint64, r message.Response) {
 func (s *session) onBatch(b message.Batch) {
 	ack := s.endpoint.server.Apply(s.from, b)
 	if len(b.Parts) > 0 {
-		s.send(frameAck, func(b []byte) []byte { return ack.AppendTo(b, true) })
+		s.send(frameAck, func(b []byte) []byte { return ack.AppendTo(b) })
 	}
 }
 

@@ -18,7 +18,7 @@ const (
 // Batch carries changes to one follower.
 type Batch struct {
 	Parts []Part
-	// Saved is the last ticket up to which the sender's disk has all; see [Ack]. It is only in the extended form.
+	// Saved is the last ticket up to which the sender's disk has all; see [Ack].
 	Saved uint64
 }
 
@@ -30,29 +30,25 @@ type Part struct {
 }
 
 // AppendTo encodes a batch.
-func (batch *Batch) AppendTo(b []byte, extended bool) []byte {
-	if extended {
-		b = field.AppendNumbers(b, batch.Saved)
-	}
+func (batch *Batch) AppendTo(b []byte) []byte {
+	b = field.AppendNumbers(b, batch.Saved)
 	for _, p := range batch.Parts {
 		b = field.AppendNumbers(field.AppendID(b, p.Term.Run), p.Term.N, uint64(p.Shard), uint64(len(p.Changes)))
 		for _, c := range p.Changes {
-			b = c.AppendTo(b, extended)
+			b = c.AppendTo(b)
 		}
 	}
 	return b
 }
 
 // ReadBatch decodes the rest of a message.
-func ReadBatch(in *field.Bytes, extended bool) (b Batch) {
-	if extended {
-		b.Saved = in.Number()
-	}
+func ReadBatch(in *field.Bytes) (b Batch) {
+	b.Saved = in.Number()
 	var changes []replica.Change // of all parts
 	for in.More() {
 		p, first := Part{Term: Term{Run: in.ID(), N: in.Number()}, Shard: in.Index()}, len(changes)
 		for n := in.Number(); n > 0 && in.Err == nil; n-- {
-			changes = append(changes, replica.ReadChange(in, extended))
+			changes = append(changes, replica.ReadChange(in))
 		}
 		p.Changes = changes[first:]
 		b.Parts = append(b.Parts, p)
@@ -64,23 +60,19 @@ func ReadBatch(in *field.Bytes, extended bool) (b Batch) {
 type Ack struct {
 	Verdicts []Verdict // one for each part
 	// Ticket is the place of the batch in the queue of the follower's disk. A later [Batch] of the follower says when
-	// it is saved. It is only in the extended form.
+	// it is saved.
 	Ticket uint64
 }
 
 // AppendTo encodes an ack.
-func (a Ack) AppendTo(b []byte, extended bool) []byte {
-	if extended {
-		b = field.AppendNumbers(b, a.Ticket)
-	}
+func (a Ack) AppendTo(b []byte) []byte {
+	b = field.AppendNumbers(b, a.Ticket)
 	return append(b, a.Verdicts...)
 }
 
 // ReadAck decodes the rest of a message, with which the result shares its memory.
-func ReadAck(in *field.Bytes, extended bool) (a Ack) {
-	if extended {
-		a.Ticket = in.Number()
-	}
+func ReadAck(in *field.Bytes) (a Ack) {
+	a.Ticket = in.Number()
 	a.Verdicts = in.Rest
 	return a
 }

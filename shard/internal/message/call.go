@@ -1,8 +1,7 @@
 // Package message has what the members of a map say to each other.
 //
-// Calls and changes have a binary encoding, because they make up nearly all traffic. Each has a basic form, which release 0.11
-// speaks, and an extended one with further fields. A member of 0.11 would execute an unknown operation as a Put, so it must
-// never get the extended form. The other messages are JSON, of which a member ignores the fields that it does not know.
+// Calls and changes have a binary encoding, because they make up nearly all traffic. The other messages are JSON, of which a member
+// ignores the fields that it does not know.
 package message
 
 import (
@@ -64,7 +63,7 @@ func (e Expiry) From(now uint64) uint64 {
 // Op is the kind of a call.
 type Op uint8
 
-// The operations. Their numbers are part of the protocol, and those after Withdraw need the extended form.
+// The operations. Their numbers are part of the protocol.
 const (
 	Get Op = iota
 	Put
@@ -105,8 +104,6 @@ type Request struct {
 	Value    []byte
 	Promised Term // by the caller, which may know of a later owner
 
-	// The following fields are only in the extended form.
-
 	Shard  int
 	Flags  Flags
 	Expiry Expiry
@@ -118,9 +115,6 @@ type Request struct {
 	Seen replica.Vector
 	// Patience is how much longer the caller of an operation waits. It is 0 if there is no deadline.
 	Patience time.Duration
-
-	// IsBasic is set for a request that has come in the basic form. It does not travel.
-	IsBasic bool
 }
 
 // Keep returns a copy of a request that stays valid.
@@ -130,22 +124,14 @@ func (q *Request) Keep() *Request {
 	return &kept
 }
 
-// NeedsExtension reports whether the basic form would change the meaning of the request.
-func (q *Request) NeedsExtension() bool {
-	return q.Op > Withdraw || (q.Op != Get && q.Expiry != 0) || q.Flags&Removes != 0
-}
-
 // Size is about the length of the encoded request.
 func (q *Request) Size() int { return len(q.Key) + len(q.Version) + len(q.Value) + len(q.Name) + 64 }
 
 // AppendTo encodes a request.
-func (q *Request) AppendTo(b []byte, extended bool) []byte {
+func (q *Request) AppendTo(b []byte) []byte {
 	b = field.AppendNumbers(field.AppendID(b, q.Lane), q.Seq, uint64(q.Op))
 	b = field.AppendText(field.AppendText(field.AppendText(b, q.Key), q.Version), q.Value)
 	b = field.AppendNumbers(field.AppendID(b, q.Promised.Run), q.Promised.N)
-	if !extended {
-		return b
-	}
 	b = field.AppendText(field.AppendNumbers(b, uint64(q.Shard), uint64(q.Flags), uint64(q.Expiry), q.Token, q.Follower), q.Name)
 	b = field.AppendNumbers(b, uint64(q.Patience), uint64(len(q.Seen)))
 	for writer, n := range q.Seen {
@@ -155,14 +141,11 @@ func (q *Request) AppendTo(b []byte, extended bool) []byte {
 }
 
 // ReadRequest decodes a request.
-func ReadRequest(in *field.Bytes, extended bool) Request {
+func ReadRequest(in *field.Bytes) Request {
 	q := Request{Lane: in.ID(), Seq: in.Number(), Op: Op(in.Number()), Key: string(in.Text()), Version: string(in.Text()), Value: in.Text()}
-	q.Promised, q.IsBasic = Term{Run: in.ID(), N: in.Number()}, !extended
-	if q.Op >= ops || (q.IsBasic && q.NeedsExtension()) {
+	q.Promised = Term{Run: in.ID(), N: in.Number()}
+	if q.Op >= ops {
 		in.Fail()
-	}
-	if !extended {
-		return q
 	}
 	q.Shard, q.Flags, q.Expiry = in.Index(), Flags(in.Number()), Expiry(in.Number())
 	q.Token, q.Follower, q.Name, q.Patience = in.Number(), in.Number(), string(in.Text()), time.Duration(in.Number())
@@ -179,8 +162,7 @@ func ReadRequest(in *field.Bytes, extended bool) Request {
 // Status is the outcome of a request.
 type Status uint8
 
-// The statuses. Their numbers are part of the protocol, and release 0.11 knows those up to Unmergeable. Where one has a reason, that
-// is the response's Value.
+// The statuses. Their numbers are part of the protocol. Where one has a reason, that is the response's Value.
 const (
 	OK          Status = iota
 	Moved              // the member does not serve the shard, and has done nothing
@@ -194,18 +176,15 @@ const (
 	NoDisk      // the write is in effect, but too few disks work
 	Outdated    // the owner lacks a state that the caller has seen, so it deletes nothing
 	NoOperation
-	Failed     // an operation or a load has failed, with a reason
-	ResultLost // an operation has taken effect, and its receipt has no result
-	LoadIt     // the caller is to load the key; the Version is the token for its Fill
-	TooOld     // the owner is of release 0.11; it does not travel
+	Failed // an operation or a load has failed, with a reason
+	_
+	LoadIt // the caller is to load the key; the Version is the token for its Fill
 )
 
 // Response answers a request. A read of an existing key sets Version and Value.
 type Response struct {
 	Status         Status
 	Version, Value string
-
-	// The following fields are only in the extended form.
 
 	Expires uint64
 	Dot     replica.Dot // the change on which the response rests, if there is one
@@ -219,11 +198,8 @@ type Response struct {
 type Reply func(Response)
 
 // AppendTo encodes a response.
-func (r *Response) AppendTo(b []byte, extended bool) []byte {
+func (r *Response) AppendTo(b []byte) []byte {
 	b = field.AppendText(field.AppendText(field.AppendNumbers(b, uint64(r.Status)), r.Version), r.Value)
-	if !extended {
-		return b
-	}
 	return field.AppendNumbers(field.AppendID(b, r.Dot.Writer), r.Dot.N, r.Expires, bit(r.Awaits)|bit(r.Forgets)<<1)
 }
 
@@ -235,12 +211,10 @@ func bit(is bool) uint64 {
 }
 
 // ReadResponse decodes a response.
-func ReadResponse(in *field.Bytes, extended bool) Response {
+func ReadResponse(in *field.Bytes) Response {
 	r := Response{Status: Status(in.Number()), Version: string(in.Text()), Value: string(in.Text())}
-	if extended {
-		r.Dot, r.Expires = replica.Dot{Writer: in.ID(), N: in.Number()}, in.Number()
-		flags := in.Number()
-		r.Awaits, r.Forgets = flags&1 != 0, flags&2 != 0
-	}
+	r.Dot, r.Expires = replica.Dot{Writer: in.ID(), N: in.Number()}, in.Number()
+	flags := in.Number()
+	r.Awaits, r.Forgets = flags&1 != 0, flags&2 != 0
 	return r
 }

@@ -54,6 +54,8 @@ type Copied struct {
 // Fetch asks for a member's copy of a shard, as long as that member keeps a term.
 type Fetch struct {
 	Claim
+	// Extended is always set. A member of release 0.12 would otherwise answer in an older form.
+	Extended bool
 	replica.Query
 }
 
@@ -75,6 +77,6 @@ const (
 	Keep                   // the member is a follower and all followers are current, or else the owner waits for other members
 	Discard                // the member is no follower, and all followers have what it has
 
-	// Unavailable is added to Keep or Discard if the owner has no complete copy. Release 0.11 does not know it.
+	// Unavailable is added to Keep or Discard if the owner has no complete copy.
 	Unavailable Advice = 0x80
 )

@@ -2,7 +2,6 @@ package place
 
 import (
 	"cmp"
-	"math"
 
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -37,7 +36,7 @@ const (
 	Failed         // nobody should wait for it
 )
 
-// Protocol is the version of the messages between members. The cards of release 0.11 have none.
+// Protocol is the version of the messages between members.
 const Protocol = 1
 
 // Card is what a member says about its run, which lasts from Open to Close. It travels as JSON.
@@ -50,8 +49,6 @@ type Card struct {
 	Phase    Phase
 	Full     bool
 	Revision uint64 // counts the changes of the card
-
-	// A member of 0.11 drops the following fields when it passes a card on.
 
 	Protocol int    `json:",omitzero"`
 	MaxBytes int64  `json:",omitzero"`
@@ -89,14 +86,13 @@ func (c Card) Compare(other Card) int {
 }
 
 // Precedes reports whether a member had the map before another. Clocks decide only if both or neither take data. A member that is
-// leaving may never have got that far, and one of release 0.11 does not say when it began.
+// leaving may never have got that far.
 func (c Card) Precedes(other Card) bool {
 	takesData := Between(Copying, Draining)
 	if takesData(c.Phase) != takesData(other.Phase) {
 		return takesData(c.Phase)
 	}
-	since := func(c Card) int64 { return cmp.Or(c.Since, math.MaxInt64) }
-	return cmp.Or(cmp.Compare(since(c), since(other)), cmp.Compare(c.Run, other.Run)) < 0
+	return cmp.Or(cmp.Compare(c.Since, other.Since), cmp.Compare(c.Run, other.Run)) < 0
 }
 
 // Holder returns the number by which a copy on a disk refers to the member. That of a member without a disk ends with its run.

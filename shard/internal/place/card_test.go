@@ -5,11 +5,9 @@ import "testing"
 func TestALaterMemberNeverPrecedesOneThatServes(t *testing.T) {
 	serving := Card{Phase: Serving, Since: 100, Run: 9}
 	for what, later := range map[string]Card{
-		"greets, with a slow clock":              {Phase: Greeting, Since: 1},
-		"leaves after that":                      {Phase: Leaving, Since: 1},
-		"runs release 0.11, and leaves":          {Phase: Leaving},
-		"runs release 0.11, and has got through": {Phase: Serving},
-		"has begun behind a partition":           {Phase: Serving, Since: 101},
+		"greets, with a slow clock":    {Phase: Greeting, Since: 1},
+		"leaves after that":            {Phase: Leaving, Since: 1},
+		"has begun behind a partition": {Phase: Serving, Since: 101},
 	} {
 		if later.Precedes(serving) || !serving.Precedes(later) {
 			t.Errorf("a member that %s takes the map", what)

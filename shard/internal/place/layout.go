@@ -5,8 +5,7 @@
 //
 // A member that has stopped with its copies on its disk *rests* for as long as the card of some member awaits it. It keeps its
 // places on the ring, so that its restart moves nothing. The first of a shard's running members then is the owner, and further
-// members get a copy only if fewer than two would be running. Release 0.11 knows none of this, so beside one of its members
-// nobody rests.
+// members get a copy only if fewer than two would be running.
 package place
 
 import (
@@ -35,9 +34,6 @@ type Members struct {
 // resting returns the members that have stopped or are stopping with their copies, sorted by ID.
 func (m Members) resting() (all []Resting) {
 	for _, c := range m.Cards {
-		if c.Protocol == 0 {
-			return nil
-		}
 		if c.Phase > Waiting && c.Phase < Leaving {
 			all = append(all, c.Awaits...)
 		}
@@ -49,12 +45,9 @@ func (m Members) resting() (all []Resting) {
 	return slices.CompactFunc(all, func(a, b Resting) bool { return a.ID == b.ID })
 }
 
-// sumOfBadDisks is a part of [Layout.Sum], since the health of disks decides who stands in. Release 0.11 knows no such part.
+// sumOfBadDisks is a part of [Layout.Sum], since the health of disks decides who stands in.
 func (m Members) sumOfBadDisks() (sum uint64) {
 	for run, c := range m.Cards {
-		if c.Protocol == 0 {
-			return 0
-		}
 		sum += uint64(c.Health) * (run << 2)
 	}
 	return sum
@@ -94,7 +87,7 @@ func New(shards, copies int) *Layout {
 func (l *Layout) IsFor(m Members) bool {
 	alike := func(a, b Card) bool {
 		hasSameDisk := a.Health == b.Health && a.Unaware == b.Unaware
-		return hasSameDisk && a.Phase == b.Phase && a.Protocol == b.Protocol && a.Unsure == b.Unsure && a.GivenUp == b.GivenUp
+		return hasSameDisk && a.Phase == b.Phase && a.Unsure == b.Unsure && a.GivenUp == b.GivenUp
 	}
 	return l.Missing == m.Missing && maps.EqualFunc(l.Cards, m.Cards, alike) &&
 		slices.Equal(l.Overdue, m.Overdue) && slices.Equal(l.Resting, m.resting())

@@ -11,7 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/ring"
 )
 
-// layoutOf returns the layout of members in some zones, each of which is a letter, and the ring by which release 0.11 places them.
+// layoutOf returns the layout of members in some zones, each of which is a letter, and a plain ring of them.
 func layoutOf(zones string) (*Layout, *ring.Ring) {
 	cards := map[uint64]Card{}
 	var members []ring.Member
@@ -79,14 +79,12 @@ func TestASlowDiskStandsInForAFailedOneIfNoOtherCan(t *testing.T) {
 }
 
 // An owner tells a stand-in to keep its copy only if their sums are equal. Otherwise the stand-in would not ask again.
-func TestTheSumDependsOnTheHealthOfDisksUnlessAMemberIsOld(t *testing.T) {
-	for _, protocol := range []int{Protocol, 0} {
-		l, _ := layoutOf("aaa")
-		first, second := l.Cards[1], l.Cards[2]
-		first.Health, second.Protocol = Slow, protocol
-		l.Cards[1], l.Cards[2] = first, second
-		if differs := l.With(l.Members).Sum != l.Sum; differs != (protocol > 0) {
-			t.Errorf("beside protocol %d, the sum differs: %t", protocol, differs)
-		}
+func TestTheSumDependsOnTheHealthOfDisks(t *testing.T) {
+	l, _ := layoutOf("aaa")
+	first := l.Cards[1]
+	first.Health = Slow
+	l.Cards[1] = first
+	if l.With(l.Members).Sum == l.Sum {
+		t.Error("a slow disk leaves the sum as it was")
 	}
 }

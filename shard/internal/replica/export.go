@@ -15,11 +15,11 @@ import (
 
 // A copy travels as a stream, so that neither side holds it twice:
 //
-//	kind                 only if extended: kindWhole or kindDelta
+//	kind                 kindWhole or kindDelta
 //	sum                  only in a delta: see [Replica.sum]
 //	dots                 only in a delta with Query.Dots: the number of writers, and for each its ID, a count, and the gaps between numbers
 //	three counts         of writers, receipts and items
-//	writers, receipts    a receipt has its result only if extended
+//	writers, receipts    each receipt with its result
 //	items                in a delta, only those with a version that the asker has not seen
 //
 // A copy keeps no trace of a deletion, so a delta cannot list deleted keys. The asker finds out by the sum whether it has
@@ -31,9 +31,8 @@ const (
 
 // Query says in which form a member asks for a copy.
 type Query struct {
-	Extended bool   `json:",omitzero"`  // the asker is not of release 0.11
-	Since    Vector `json:",omitempty"` // of the asker's copy; a delta is possible if the other includes it
-	Dots     bool   `json:",omitzero"`
+	Since Vector `json:",omitempty"` // of the asker's copy; a delta is possible if the other includes it
+	Dots  bool   `json:",omitzero"`
 }
 
 // ErrDiffers means that a delta has left the asker with other values than the sender has.
@@ -52,15 +51,12 @@ func (r *Replica) Export(q Query) io.Reader {
 			e.items = append(e.items, item)
 		}
 	}
-	var b []byte
-	switch {
-	case isDelta:
-		b = field.AppendID(append(b, kindDelta), r.sum())
+	b := []byte{kindWhole}
+	if isDelta {
+		b = field.AppendID([]byte{kindDelta}, r.sum())
 		if q.Dots {
 			b = r.appendDots(b)
 		}
-	case q.Extended:
-		b = append(b, kindWhole)
 	}
 	b = field.AppendNumbers(b, uint64(len(r.Seen)), uint64(len(r.receipts)), uint64(len(e.items)))
 	for writer, n := range r.Seen {
@@ -68,9 +64,7 @@ func (r *Replica) Export(q Query) io.Reader {
 	}
 	for lane, last := range r.receipts {
 		b = field.AppendNumbers(field.AppendID(field.AppendID(b, lane), last.Writer), last.N, last.Seq, last.Written)
-		if q.Extended {
-			b = field.AppendText(b, last.Result)
-		}
+		b = field.AppendText(b, last.Result)
 	}
 	e.rest = string(b)
 	return e
@@ -131,7 +125,7 @@ func (e *exporter) Read(b []byte) (n int, _ error) {
 func Import(from io.Reader, q Query, base *Replica) (*Replica, error) {
 	in := &importer{from: bufio.NewReader(from)}
 	r, sum := New(), uint64(0)
-	isDelta := q.Extended && in.number() == kindDelta
+	isDelta := in.number() == kindDelta
 	if isDelta {
 		if len(q.Since) == 0 {
 			return nil, field.ErrMalformed
@@ -150,9 +144,7 @@ func Import(from io.Reader, q Query, base *Replica) (*Replica, error) {
 	for ; lanes > 0 && in.err == nil; lanes-- {
 		lane := in.id()
 		last := Receipt{Dot: Dot{in.id(), in.number()}, Seq: in.number(), Written: in.number()}
-		if q.Extended {
-			last.Result = string(in.text(in.scratch[:0], in.number()))
-		}
+		last.Result = string(in.text(in.scratch[:0], in.number()))
 		head.setReceipt(lane, last)
 	}
 	r.SetHead(head)
@@ -234,10 +226,10 @@ func (in *importer) dots() map[uint64][]uint64 {
 
 // Fetch returns another member's copy, and transfers only what the given copy lacks. It uses up that copy. ask sends a query, and
 // calls read with the answer.
-func Fetch(own *Replica, extended bool, ask func(q Query, read func(io.Reader) error) error) (theirs *Replica, err error) {
+func Fetch(own *Replica, ask func(q Query, read func(io.Reader) error) error) (theirs *Replica, err error) {
 	for attempt := range 3 { // a delta, a delta with dots, and the whole copy
-		q := Query{Extended: extended, Dots: attempt == 1}
-		if extended && attempt < 2 {
+		q := Query{Dots: attempt == 1}
+		if attempt < 2 {
 			q.Since = maps.Clone(own.Seen)
 		}
 		err = ask(q, func(from io.Reader) (err error) {

@@ -11,7 +11,7 @@ import (
 func FuzzImportIntoACopy(f *testing.F) {
 	own := New().after(1, write{1, 1, "kept", "v"}, write{1, 2, "deleted", "v"})
 	theirs := own.after(1, write{1, 3, "deleted", ""}, write{1, 4, "new", "v"})
-	queries := []Query{{}, {Extended: true}, {Extended: true, Since: own.Seen}, {Extended: true, Since: own.Seen, Dots: true}}
+	queries := []Query{{}, {Since: own.Seen}, {Since: own.Seen, Dots: true}}
 	for _, q := range queries {
 		stream, _ := io.ReadAll(theirs.Export(q))
 		f.Add(stream)
@@ -23,7 +23,7 @@ func FuzzImportIntoACopy(f *testing.F) {
 				continue
 			}
 			own.Clone().Join(r)
-			whole := Query{Extended: true}
+			whole := Query{}
 			again, err := Import(r.Export(whole), whole, nil)
 			if err != nil || !maps.Equal(again.Seen, r.Seen) || !maps.Equal(again.receipts, r.receipts) {
 				t.Fatalf("the copy %+v has become %+v; error %v", r, again, err)

@@ -21,7 +21,7 @@ import (
 type Receipt struct {
 	Dot
 	Seq, Written uint64
-	Result       string // see [ResultOf]; empty for other writes than operations, and after a way through a member of 0.11
+	Result       string // see [ResultOf]; empty for other writes than operations
 }
 
 // ResultOf returns what the receipt of an operation keeps: the [Record.Tag] of the versions on which it has run, and its answer.
@@ -48,24 +48,18 @@ type Change struct {
 // Size is about the length of the encoded change.
 func (c Change) Size() int64 { return int64(len(c.Item) + len(c.Result) + 48) }
 
-// AppendTo encodes a change. Release 0.11 knows no results.
-func (c Change) AppendTo(b []byte, withResult bool) []byte {
+// AppendTo encodes a change.
+func (c Change) AppendTo(b []byte) []byte {
 	b = field.AppendNumbers(field.AppendID(field.AppendID(b, c.Writer), c.Lane), c.N, c.Seq, c.Written)
-	b = append(b, c.Item...)
-	if withResult {
-		b = field.AppendText(b, c.Result)
-	}
-	return b
+	return field.AppendText(append(b, c.Item...), c.Result)
 }
 
 // ReadChange decodes a change into memory of its own.
-func ReadChange(in *field.Bytes, withResult bool) (c Change) {
+func ReadChange(in *field.Bytes) (c Change) {
 	c.Writer, c.Lane = in.ID(), in.ID()
 	c.N, c.Seq, c.Written = in.Number(), in.Number(), in.Number()
 	c.Item = ReadItem(in)
-	if withResult {
-		c.Result = string(in.Text())
-	}
+	c.Result = string(in.Text())
 	return c
 }
 

@@ -181,16 +181,14 @@ func TestAFetchTransfersOnlyTheDifferences(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		theirs      *Replica
-		extended    bool
 		asks, bytes int
 	}{
-		"a write":        {base.after(1, write{key: "7", value: "new"}), true, 1, 100},
-		"a deletion":     {base.after(2, write{key: "7"}), true, 2, 400},
-		"another branch": {New().after(2, write{key: "7", value: "new"}), true, 1, 100},
-		"release 0.11":   {base.after(1, write{key: "7"}), false, 1, 210_000},
+		"a write":        {base.after(1, write{key: "7", value: "new"}), 1, 100},
+		"a deletion":     {base.after(2, write{key: "7"}), 2, 400},
+		"another branch": {New().after(2, write{key: "7", value: "new"}), 1, 100},
 	} {
 		asks, size := 0, 0
-		got, err := Fetch(base.Clone(), c.extended, func(q Query, read func(io.Reader) error) error {
+		got, err := Fetch(base.Clone(), func(q Query, read func(io.Reader) error) error {
 			stream, _ := io.ReadAll(c.theirs.Export(q))
 			asks, size = asks+1, size+len(stream)
 			return read(bytes.NewReader(stream))
@@ -201,13 +199,13 @@ func TestAFetchTransfersOnlyTheDifferences(t *testing.T) {
 	}
 }
 
-// The basic form is part of the protocol between releases.
+// The stream is part of the protocol between releases.
 func TestExportIsStable(t *testing.T) {
 	const one, five = "0000000000000001", "0000000000000005"
 	r := New()
 	r.Apply(Change{Receipt{Dot{1, 2}, 6, 7, ""}, NewItem("k", Version{Dot{1, 2}, 3, 4, ""}, []byte("v")), 5})
 	stream, _ := io.ReadAll(r.Export(Query{}))
-	if got, want := hex.EncodeToString(stream), "010101"+one+"02"+five+one+"020607"+"016b"+"0d"+one+"0203040176"; got != want {
+	if got, want := hex.EncodeToString(stream), "00"+"010101"+one+"02"+five+one+"02060700"+"016b"+"0d"+one+"0203040176"; got != want {
 		t.Errorf("the stream is %s, want %s", got, want)
 	}
 	for n := range stream {
@@ -218,9 +216,9 @@ func TestExportIsStable(t *testing.T) {
 }
 
 func FuzzImport(f *testing.F) {
-	stream, _ := io.ReadAll(New().after(1, write{1, 1, "k", "v"}).Export(Query{Extended: true}))
+	stream, _ := io.ReadAll(New().after(1, write{1, 1, "k", "v"}).Export(Query{}))
 	f.Add(stream)
 	f.Fuzz(func(_ *testing.T, b []byte) { // must neither panic nor hang
-		_, _ = Import(bytes.NewReader(b), Query{Extended: true, Since: Vector{1: 1}, Dots: true}, New())
+		_, _ = Import(bytes.NewReader(b), Query{Since: Vector{1: 1}, Dots: true}, New())
 	})
 }

@@ -59,6 +59,7 @@ func (r *Roster) newPeer(c place.Card) *Peer {
 		p.ours = reunion(RandomID())
 	}
 	delete(r.doubted, c.ID)
+	p.Connect()
 	go r.keepTelling(p)
 	return p
 }
@@ -86,7 +87,7 @@ func (r *Roster) tell(p *Peer) bool {
 	if self.Phase == place.Waiting || told.Revision == self.Revision {
 		return true
 	}
-	if told.Phase == self.Phase && p.IsExtended() {
+	if told.Phase == self.Phase {
 		_, err := news.Send(p.Context(), p.Peer, struct{}{})
 		if err == nil {
 			p.told.Store(&self)
@@ -97,15 +98,9 @@ func (r *Roster) tell(p *Peer) bool {
 	if err != nil {
 		return false
 	}
-	r.learnAnswer(cards)
+	r.Learn(cards...)
 	r.change(func() { p.told.Store(&self) })
 	return true
-}
-
-func (r *Roster) learnAnswer(cards []place.Card) {
-	if len(cards) > 0 {
-		r.learn(cards[:1], cards[1:])
-	}
 }
 
 // AnswerGreetings makes the member known to those that ask.
@@ -143,7 +138,7 @@ func (r *Roster) greetStranger(m hearsay.Member) {
 		cards, err := greeting.SendToStranger(ctx, r.Endpoint, m.ID, 0)
 		cancel()
 		if err == nil || link.IsAny(err, hearsay.ErrNoHandler, hearsay.ErrHandlerFailed, hearsay.ErrRefused) {
-			r.learnAnswer(cards)
+			r.Learn(cards...)
 			return
 		}
 		pause.Wait(r.ctx, nil)

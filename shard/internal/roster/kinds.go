@@ -56,9 +56,7 @@ func (r *Roster) firstHolder(v *View) (first place.Card, isHeld bool) {
 		}
 	}
 	for _, c := range slices.AppendSeq(slices.Clone(v.Absent), maps.Values(v.Cards)) {
-		if r.cards[c.ID].isOwn { // otherwise release 0.11 may have dropped the kind
-			consider(c)
-		}
+		consider(c)
 	}
 	if r.self.Phase > place.Waiting {
 		consider(r.self)

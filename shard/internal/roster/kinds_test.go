@@ -18,12 +18,8 @@ var (
 // sifted returns the view of a roster that knows some reachable members and some suspected ones.
 func (r *Roster) sifted(reachable []place.Card, suspected ...place.Card) *View {
 	v := &View{Cards: map[uint64]place.Card{}, Absent: suspected}
-	r.cards = map[member.NodeID]heardCard{}
 	for _, c := range reachable {
 		v.Cards[c.Run] = c
-	}
-	for _, c := range append(reachable, suspected...) {
-		r.cards[c.ID] = heardCard{Card: c, isOwn: true}
 	}
 	r.sift(v)
 	return v

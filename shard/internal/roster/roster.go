@@ -67,7 +67,6 @@ type Roster struct {
 type heardCard struct {
 	place.Card
 	heard time.Time
-	isOwn bool // the member itself has said it, so no field is missing
 }
 
 const (
@@ -204,7 +203,7 @@ func (r *Roster) ReadMetadata() {
 			cards = append(cards, c)
 		}
 	}
-	r.learn(cards, nil)
+	r.Learn(cards...)
 }
 
 // cardIn reads the card in a member's metadata. A card speaks only for its own member, whoever has written it.
@@ -213,50 +212,27 @@ func cardIn(text []byte, of member.NodeID) (c place.Card, isCard bool) {
 	return c, err == nil && c.ID == of
 }
 
-// Learn adds a card that comes from its own member, unless the roster has a newer one.
-func (r *Roster) Learn(c place.Card) { r.learn([]place.Card{c}, nil) }
-
-// learn adds cards that come from their own members, and cards that others have passed on.
-func (r *Roster) learn(own, passed []place.Card) {
+// Learn adds cards, unless the roster has newer ones.
+func (r *Roster) Learn(cards ...place.Card) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	news := false
-	for _, c := range own {
-		news = r.add(c, true) || news
+	isNews := false
+	for _, c := range cards {
+		isOwn := c.ID == r.self.ID && r.holds
+		if !isOwn && c.Phase != place.Waiting && c.Compare(r.cards[c.ID].Card) > 0 {
+			r.cards[c.ID], isNews = heardCard{c, time.Now()}, true
+		}
 	}
-	for _, c := range passed {
-		news = r.add(c, c.Protocol > 0) || news
-	}
-	if news {
+	if isNews {
 		r.refresh()
 	}
-}
-
-func (r *Roster) add(c place.Card, isOwn bool) (isNews bool) {
-	known := r.cards[c.ID]
-	age := c.Compare(known.Card)
-	switch {
-	case c.ID == r.self.ID && r.holds, c.Phase == place.Waiting:
-		return false
-	case c.Run == known.Run && known.isOwn && !isOwn:
-		if known.Protocol > 0 { // a member of 0.11 has dropped fields, and the member will tell this one itself
-			return false
-		}
-		isOwn = true
-	case c.Run == known.Run && isOwn && !known.isOwn:
-		age = 1
-	}
-	if age > 0 {
-		r.cards[c.ID] = heardCard{c, time.Now(), isOwn}
-	}
-	return age > 0
 }
 
 // NoteClosed implements [link.Roster].
 func (r *Roster) NoteClosed(p *link.Peer) {
 	r.change(func() {
 		if c := r.cards[p.ID]; c.Run == p.Run {
-			c.Phase, c.isOwn = place.Gone, true
+			c.Phase = place.Gone
 			r.cards[p.ID] = c
 		}
 	})
@@ -342,9 +318,6 @@ func (r *Roster) updatePeers(present map[uint64]place.Card) (changed bool) {
 		if r.peers[run] == nil {
 			r.peers[run] = r.newPeer(c)
 			changed = true
-		}
-		if r.cards[c.ID].isOwn {
-			r.peers[run].SetProtocol(c.Protocol)
 		}
 	}
 	return changed

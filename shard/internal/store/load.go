@@ -77,7 +77,7 @@ func (l *Loaded) replay(r snapshot.Record, cfg Config) error {
 	s := &l.Shards[index]
 	switch r.Type {
 	case recordChange:
-		if c := replica.ReadChange(in, true); s.advance(seq) && !s.Copy.Seen.Has(c.Dot) {
+		if c := replica.ReadChange(in); s.advance(seq) && !s.Copy.Seen.Has(c.Dot) {
 			s.Copy.Apply(c)
 		}
 	case recordNote:
@@ -134,7 +134,7 @@ func (s *Shard) replayPart(kind uint8, seq uint64, in *field.Bytes) error {
 	if in.More() || in.Err != nil {
 		return in.Err
 	}
-	head, err := replica.Import(bytes.NewReader(p.head), replica.Query{Extended: true}, nil)
+	head, err := replica.Import(bytes.NewReader(p.head), replica.Query{}, nil)
 	if err == nil {
 		s.Copy.SetHead(head)
 	}
