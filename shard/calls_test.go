@@ -330,7 +330,7 @@ func TestConnectedMemberFindsNoKeyMissingWithoutHolders(t *testing.T) {
 		_, _, err = m.Get(t.Context(), "k")
 		wantError(t, err, shard.ErrUnavailable, false)
 		if _, isPublished := c.Node(0).Meta().Get("shard/m"); isPublished {
-			t.Error("the member has published a card")
+			t.Error("the member has published a status")
 		}
 		if err := m.Close(t.Context()); err != nil {
 			t.Error(err)

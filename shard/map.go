@@ -234,7 +234,7 @@ func (m *Map[V]) Keys() iter.Seq[string] { return m.part.Keys }
 func (m *Map[V]) Locate(key string) (ids []member.NodeID) {
 	v := m.calls.Roster.View()
 	for _, home := range v.Homes[place.ShardOf(key, len(v.Homes))] {
-		ids = append(ids, v.Cards[home.Run].ID)
+		ids = append(ids, v.Statuses[home.Run].ID)
 	}
 	return ids
 }

@@ -73,7 +73,7 @@ func TestPartitionMergesWritesAndKeepsDeletions(t *testing.T) {
 		f.remove(1, "contested")
 		f.remove(0, "deleted here")
 		f.remove(1, "deleted there")
-		time.Sleep(20 * time.Minute) // beyond the hold of dead members, and the life of receipts
+		time.Sleep(20 * time.Minute) // beyond the hold of dead members, and the life of deduplication records
 		f.Heal()
 		f.settle()
 		for _, i := range f.Running() {

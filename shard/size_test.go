@@ -168,7 +168,7 @@ func TestOldResultsFreeTheirMemoryWhileAMemberIsAbsent(t *testing.T) {
 		}
 		f.stop(1)
 		wantError(t, f.at(0).Put(t.Context(), "new", "v"), shard.ErrFull, false)
-		time.Sleep(11 * time.Minute) // beyond the life of receipts
+		time.Sleep(11 * time.Minute) // beyond the life of deduplication records
 		f.put(0, "new", "v")
 	})
 }
@@ -214,7 +214,7 @@ func TestCountedMemoryIsWithinATenthOfTheHeap(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFleet(t, hearsaytest.Options{Nodes: 1}, func(int) shard.Options[string] { return shard.Options[string]{Merge: union, TTL: c.ttl} })
 			f.settle()
-			f.fill(2000, "") // so that all shards have their lanes
+			f.fill(2000, "") // so that all shards have their client sessions
 			before := heapInUse() - float64(f.at(0).Stats().Bytes)
 			f.fill(c.keys, strings.Repeat("v", c.size))
 			if ratio := (heapInUse() - before) / float64(f.at(0).Stats().Bytes); ratio < 0.9 || ratio > 1.1 {

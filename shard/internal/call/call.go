@@ -57,26 +57,27 @@ type Caller struct {
 
 	abandoned link.Abandoned // at this member; see [Caller.abandonedAt]
 
-	writing  atomic.Int64 // calls that have a lane
+	writing  atomic.Int64 // calls that have a client session
 	isEnding atomic.Bool  // no further write begins
 	idle     pace.Signal  // that writing has fallen to 0 since
 }
 
 // shard is what a caller remembers of one shard.
 type shard struct {
-	mu      sync.Mutex
-	lanes   []*lane        // that are not in use
-	seen    replica.Vector // the newest state on which a response has rested
-	updates map[string]*updates
-	feeds   map[string]*feed
+	mu       sync.Mutex
+	sessions []*session     // that are not in use
+	seen     replica.Vector // the newest state on which a response has rested
+	updates  map[string]*updates
+	feeds    map[string]*feed
 
 	abandoned map[string]int64 // the size of the abandoned writes of each key that are unanswered
 }
 
-// lane numbers writes to one shard that follow one another. A member has as many lanes for a shard as it has had concurrent writes to it.
-type lane struct{ id, seq uint64 }
+// session is a client session, which numbers writes to one shard that follow one another. A member has as many sessions for a shard as
+// it has had concurrent writes to it.
+type session struct{ id, seq uint64 }
 
-// holderPatience is how long a member that holds nothing waits for a first holder, whose card may be on its way.
+// holderPatience is how long a member that holds nothing waits for a first holder, whose status may be on its way.
 const holderPatience = 3 * time.Second
 
 var errNoHolder = fmt.Errorf("%w: no member holds the map", ErrUnavailable)
@@ -146,7 +147,7 @@ func (c *Caller) try(ctx context.Context, q *message.Request) (r message.Respons
 		return r, false, err
 	}
 	s := &c.shards[q.Shard]
-	var l *lane
+	var l *session
 	if q.Op.Writes() {
 		c.writing.Add(1)
 		defer c.endWrite()
@@ -159,9 +160,10 @@ func (c *Caller) try(ctx context.Context, q *message.Request) (r message.Respons
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// If a write may have reached two owners, its lane is not used again, so that both keep the receipt by which a join recognizes it.
+	// If a write may have reached two owners, its session is not used again, so that both keep the deduplication record by which a join
+	// recognizes it.
 	if l != nil && !uncertain {
-		s.lanes = append(s.lanes, l)
+		s.sessions = append(s.sessions, l)
 	}
 	if r.Forgets {
 		maps.DeleteFunc(s.seen, func(writer, n uint64) bool { return q.Seen[writer] == n })
@@ -181,17 +183,17 @@ func (c *Caller) endWrite() {
 	}
 }
 
-// beginWrite gives a request its lane, and what else the owner needs to judge it.
-func (s *shard) beginWrite(q *message.Request) (l *lane) {
+// beginWrite gives a request its client session, and what else the owner needs to judge it.
+func (s *shard) beginWrite(q *message.Request) (l *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if last := len(s.lanes) - 1; last >= 0 {
-		l, s.lanes = s.lanes[last], s.lanes[:last]
+	if last := len(s.sessions) - 1; last >= 0 {
+		l, s.sessions = s.sessions[last], s.sessions[:last]
 	} else {
-		l = &lane{id: roster.RandomID()}
+		l = &session{id: roster.RandomID()}
 	}
 	l.seq++
-	q.Lane, q.Seq = l.id, l.seq
+	q.Session, q.Seq = l.id, l.seq
 	if q.Op == message.Delete || q.Op == message.Run || q.Flags&message.Removes != 0 {
 		q.Seen = maps.Clone(s.seen)
 	}

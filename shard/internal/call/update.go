@@ -13,26 +13,26 @@ import (
 )
 
 // An update first tries its luck: it reads the key, best from this member's own copy, runs its function, and swaps. If that conflicts, or
-// other callers of this member are updating the key, it lines up. One goroutine for the key asks the owner for a turn, in which no other
+// other callers of this member are updating the key, it lines up. One goroutine for the key asks the owner for the key's lock, so that no other
 // writer comes between. It passes the value from one waiting caller to the next, and writes the last result with one swap. So a function runs
 // about twice at most, and the round trips are shared, however many callers there are.
 //
-// The value in a turn may not last, and neither may the results of the callers before. No caller returns until the swap has confirmed them.
+// The value that is read under the lock may not last, and neither may the results of the callers before. No caller returns until the swap has confirmed them.
 
 // Change is the function of an update. It runs in the goroutine of its caller.
 type Change func(message.Entry) (message.Edit, error)
 
 const (
-	// turnBudget is how long the functions of one turn may take together, if others wait. The rest of the turn is for the round trip.
-	turnBudget = message.TurnLimit / 2
-	// turnCallers bounds the callers of one turn, so that the first is not kept waiting long by the others.
-	turnCallers = 1024
+	// lockBudget is how long the functions under one lock may take together, if others wait. The rest of its time is for the round trip.
+	lockBudget = message.LockLimit / 2
+	// lockCallers bounds the callers under one lock, so that the first is not kept waiting long by the others.
+	lockCallers = 1024
 )
 
 // updates are this member's updates of one key. The shard's mu guards them.
 type updates struct {
 	isTrying  bool // one caller is trying its luck
-	isRunning bool // a goroutine takes turns for those in line
+	isRunning bool // a goroutine locks the key for those in line
 	line      []*updater
 	grown     chan struct{} // signals that the line has grown
 }
@@ -42,16 +42,16 @@ type updater struct {
 	entry   chan message.Entry
 	edit    chan message.Edit // of Action Leave if the function has failed; closed if the caller is gone
 	outcome chan outcome
-	isSlow  bool // its function has outlasted a turn before
+	isSlow  bool // its function has outlasted a lock before
 }
 
 func (u *updater) isQuick() bool { return !u.isSlow }
 
-// outcome says what has become of a turn. With a conflict, its callers line up again.
+// outcome says what has become of the edits under one lock. With a conflict, its callers line up again.
 type outcome struct {
 	err       error
 	uncertain bool // the edits may have taken effect, even if there is a conflict
-	wasSlow   bool // the turn has gone on without this caller
+	wasSlow   bool // the others have gone on without this caller
 }
 
 // Update applies a function to a key. An error of the function is returned as it is, once the entry that it has got is confirmed.
@@ -100,7 +100,7 @@ func (s *shard) withUpdates(key string, f func(*updates)) {
 	}
 }
 
-// tryLuck makes an update without a turn, unless this member has others for the key. get is a read of the key.
+// tryLuck makes an update without a lock, unless this member has others for the key. get is a read of the key.
 func (c *Caller) tryLuck(ctx context.Context, get *message.Request, f Change) outcome {
 	s, isFirst := &c.shards[get.Shard], false
 	s.withUpdates(get.Key, func(u *updates) {
@@ -161,7 +161,7 @@ func swapOf(of *message.Request, tag string, edit message.Edit) *message.Request
 	return q
 }
 
-// commit sends such a request, which also ends the turn with a token.
+// commit sends such a request, which also releases the lock with a token.
 func (c *Caller) commit(ctx context.Context, get *message.Request, tag string, edit message.Edit, token uint64) outcome {
 	q := swapOf(get, tag, edit)
 	q.Token = token
@@ -169,7 +169,7 @@ func (c *Caller) commit(ctx context.Context, get *message.Request, tag string, e
 	return outcome{err: err, uncertain: uncertain && err != nil}
 }
 
-// lineUp makes one attempt at an update in a turn.
+// lineUp makes one attempt at an update under the lock.
 func (c *Caller) lineUp(ctx context.Context, get *message.Request, f Change, isSlow bool) outcome {
 	s := &c.shards[get.Shard]
 	me := &updater{make(chan message.Entry, 1), make(chan message.Edit, 1), make(chan outcome, 1), isSlow}
@@ -178,7 +178,7 @@ func (c *Caller) lineUp(ctx context.Context, get *message.Request, f Change, isS
 		u.line = append(u.line, me)
 		if !u.isRunning {
 			u.isRunning, u.grown = true, make(chan struct{}, 1)
-			go c.takeTurns(s, new(*get), u)
+			go c.serveLine(s, new(*get), u)
 		}
 		pace.Wake(u.grown)
 	})
@@ -188,7 +188,7 @@ func (c *Caller) lineUp(ctx context.Context, get *message.Request, f Change, isS
 		select {
 		case entry := <-me.entry:
 			edit, errOwn = f(entry)
-			edit.Value = slices.Clone(edit.Value) // the turn may outlast this call
+			edit.Value = slices.Clone(edit.Value) // the lock may outlast this call
 			me.edit <- edit
 		case o := <-me.outcome:
 			if edit.Action == message.Leave { // the failure is not that of this caller's write
@@ -207,8 +207,8 @@ func (c *Caller) lineUp(ctx context.Context, get *message.Request, f Change, isS
 	}
 }
 
-// takeTurns serves the line of a key until that is empty.
-func (c *Caller) takeTurns(s *shard, get *message.Request, u *updates) {
+// serveLine serves the line of a key until that is empty.
+func (c *Caller) serveLine(s *shard, get *message.Request, u *updates) {
 	for {
 		isRunning := false
 		s.withUpdates(get.Key, func(u *updates) {
@@ -218,16 +218,16 @@ func (c *Caller) takeTurns(s *shard, get *message.Request, u *updates) {
 		if !isRunning {
 			return
 		}
-		c.takeTurn(s, get, u)
+		c.updateUnderLock(s, get, u)
 	}
 }
 
-// takeTurn gets a turn, runs the functions of the callers in line, and tells them the outcome.
-func (c *Caller) takeTurn(s *shard, get *message.Request, u *updates) {
+// updateUnderLock locks the key, runs the functions of the callers in line, and tells them the outcome.
+func (c *Caller) updateUnderLock(s *shard, get *message.Request, u *updates) {
 	token := roster.RandomID()
-	entry, tag, err := c.read(c.ctx, &message.Request{Op: message.Turn, Key: get.Key, Shard: get.Shard, Token: token})
+	entry, tag, err := c.read(c.ctx, &message.Request{Op: message.Lock, Key: get.Key, Shard: get.Shard, Token: token})
 	s.mu.Lock()
-	n := min(len(u.line), turnCallers)
+	n := min(len(u.line), lockCallers)
 	callers := u.line[:n:n]
 	u.line = u.line[n:]
 	s.mu.Unlock()
@@ -235,7 +235,7 @@ func (c *Caller) takeTurn(s *shard, get *message.Request, u *updates) {
 	o := outcome{err: err}
 	if err == nil {
 		var last message.Edit
-		last, n = c.runInTurn(s, u, callers, entry)
+		last, n = c.runUnderLock(s, u, callers, entry)
 		s.mu.Lock()
 		u.line, callers = slices.Concat(callers[n:], u.line), callers[:n]
 		s.mu.Unlock()
@@ -249,13 +249,13 @@ func (c *Caller) takeTurn(s *shard, get *message.Request, u *updates) {
 	}
 }
 
-// runInTurn passes an entry from one caller to the next. It returns the last edit, and how many callers have had their chance.
-func (c *Caller) runInTurn(s *shard, u *updates, callers []*updater, entry message.Entry) (last message.Edit, n int) {
-	budget := time.NewTimer(turnBudget)
+// runUnderLock passes an entry from one caller to the next. It returns the last edit, and how many callers have had their chance.
+func (c *Caller) runUnderLock(s *shard, u *updates, callers []*updater, entry message.Entry) (last message.Edit, n int) {
+	budget := time.NewTimer(lockBudget)
 	defer budget.Stop()
 	began := time.Now()
 	for i, caller := range callers {
-		if time.Since(began) >= turnBudget { // the first has been slow
+		if time.Since(began) >= lockBudget { // the first has been slow
 			return last, i
 		}
 		caller.entry <- entry

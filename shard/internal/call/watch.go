@@ -101,7 +101,7 @@ func (c *Caller) follow(ctx context.Context, s *shard, key string, f *feed) {
 		read, interrupt := context.WithCancel(ctx)
 		s.mu.Lock()
 		if !f.isWanted && f.err == nil {
-			q.Op, q.Lane, q.Version, f.interrupt = message.Watch, name, f.tag, interrupt
+			q.Op, q.Session, q.Version, f.interrupt = message.Watch, name, f.tag, interrupt
 		}
 		f.isWanted = false
 		f.begun++

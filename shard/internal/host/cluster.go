@@ -16,10 +16,10 @@ import (
 // doubts are the reasons of a ready node to think that its members are not all that there are. A shard starts empty if no member
 // has a copy, which is right only without them.
 type doubts struct {
-	host     *Host
-	awaited  atomic.Pointer[error] // why the member does not join the map although its node is ready
-	bereaved atomic.Bool           // the map is known to have had keys, beyond what the roster has seen
-	isSplit  atomic.Bool           // otherSide is not empty
+	host       *Host
+	awaited    atomic.Pointer[error] // why the member does not join the map although its node is ready
+	formerKeys atomic.Bool           // the map is known to have had keys, beyond what the roster has seen
+	isSplit    atomic.Bool           // otherSide is not empty
 
 	mu sync.Mutex // held during a review; it comes before the roster's lock
 	// otherSide has the members that may have copies behind a partition of which this is the smaller side, each with
@@ -33,11 +33,13 @@ const healPatience = time.Minute
 
 func newDoubts(h *Host) *doubts { return &doubts{host: h, otherSide: map[member.NodeID]time.Time{}} }
 
-func (d *doubts) bereave()           { d.bereaved.Store(true) }
-func (d *doubts) isBereaved() bool   { return d.bereaved.Load() || d.host.view.Load().Bereaved }
+func (d *doubts) noteFormerKeys() { d.formerKeys.Store(true) }
+func (d *doubts) mayHaveHadKeys() bool {
+	return d.formerKeys.Load() || d.host.view.Load().MayHaveHadKeys
+}
 func (d *doubts) hasOtherSide() bool { return d.isSplit.Load() }
 
-// awaitCluster waits until the node knows the running members that may have the map, and reads their cards.
+// awaitCluster waits until the node knows the running members that may have the map, and reads their statuses.
 func (d *doubts) awaitCluster() error {
 	h := d.host
 	defer d.awaited.Store(nil)
@@ -64,7 +66,7 @@ func (d *doubts) missesPeers() bool {
 	return len(d.host.node.Freshness().Unmet) > 0 && door.Inside.MayLackMembers(d.host.node) != nil
 }
 
-// review says on the card whether the node may lack members that have copies. When that ends, the incomplete shards are claimed again.
+// review says on the status whether the node may lack members that have copies. When that ends, the incomplete shards are claimed again.
 func (d *doubts) review() {
 	h := d.host
 	missing := door.Inside.OtherSide(h.node)
@@ -79,7 +81,7 @@ func (d *doubts) review() {
 	})
 	d.isSplit.Store(len(d.otherSide) > 0)
 	isUnsure := missesPeers || len(d.otherSide) > 0
-	h.roster.Amend(func(self *place.Card) bool {
+	h.roster.Amend(func(self *place.Status) bool {
 		isNews := self.Unsure != isUnsure
 		self.Unsure = isUnsure
 		return isNews
@@ -93,10 +95,10 @@ func (d *doubts) mayHideCopies(id member.NodeID) bool {
 	if !listed || m.Standing == member.Ended || m.Standing == member.Replaced {
 		return false
 	}
-	if c, known := h.roster.CardOf(id); known {
+	if c, known := h.roster.StatusOf(id); known {
 		return c.Phase != place.Gone && h.view.Load().peers[c.Run] == nil
 	}
-	// A member without a card has not opened the map, unless the node lacks its metadata. That is so if it has only just
+	// A member without a status has not opened the map, unless the node lacks its metadata. That is so if it has only just
 	// returned, or if it went missing before the node's start.
 	return m.Standing == member.Present || m.Since.Before(h.site.Started)
 }

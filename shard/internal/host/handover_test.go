@@ -14,7 +14,7 @@ import (
 // put makes the next change of the writer 7.
 func put(r *replica.Replica, key string) {
 	d := replica.Dot{Writer: 7, N: r.Seen[7] + 1}
-	r.Apply(replica.Change{Receipt: replica.Receipt{Dot: d}, Item: replica.NewItem(key, replica.Version{Dot: d}, []byte("v"))})
+	r.Apply(replica.Change{Dedup: replica.Dedup{Dot: d}, Item: replica.NewItem(key, replica.Version{Dot: d}, []byte("v"))})
 }
 
 // verdictOf returns what a claimant that has taken a shard over has made of it.
@@ -49,7 +49,7 @@ func TestAClaimantWithoutALiveCopyServesOnlyIfNobodyCanHaveMore(t *testing.T) {
 		"a saved copy, and one absent":    {isSaved: true, absent: holders.List{{Disk: 3}}, want: whole},
 		"a saved copy, and two absent":    {isSaved: true, absent: holders.List{{Disk: 3}, {Disk: 4}}, want: waiting},
 		"a saved copy, and both given up": {isSaved: true, absent: holders.List{{Disk: 3, GivenUp: true}, {Disk: 4, GivenUp: true}}, want: partial},
-		"a saved copy, and a stranger":    {isSaved: true, change: func(r *round) { r.view.Absent = []place.Card{{Run: 5}} }, want: waiting},
+		"a saved copy, and a stranger":    {isSaved: true, change: func(r *round) { r.view.Absent = []place.Status{{Run: 5}} }, want: waiting},
 		"a saved copy for another owner":  {isSaved: true, change: func(r *round) { r.view.Self.Phase = place.Serving }, want: waiting},
 	} {
 		s, r := claimant(t)
@@ -84,7 +84,7 @@ func TestAFullClaimantLeavesAShardOnlyWithAMemberThatKeepsIt(t *testing.T) {
 	}{{true, false, true, waiting}, {false, false, true, whole}, {true, true, true, whole}, {true, false, false, whole}} {
 		s, r := claimant(t)
 		r.answers[0].Shards[0].Complete, s.complete = true, c.hasCopy
-		r.peers[0].card.Store(&place.Card{Keeps: c.keeps})
+		r.peers[0].status.Store(&place.Status{Keeps: c.keeps})
 		if c.isFull {
 			s.host.cfg.MaxBytes = 0
 		}
@@ -96,7 +96,7 @@ func TestAFullClaimantLeavesAShardOnlyWithAMemberThatKeepsIt(t *testing.T) {
 
 func TestADamagedCopyBringsBackOnlyValuesThatNoOtherHasSeen(t *testing.T) {
 	s, r := claimant(t)
-	s.salvage, r.bereaved = replica.New(), true
+	s.salvage, r.formerKeys = replica.New(), true
 	put(s.salvage, "deleted since")
 	put(s.salvage, "only here")
 	s.copy.Seen[7] = 1
@@ -112,7 +112,7 @@ func grantor(t *testing.T) *shard {
 	h.ledger, h.doubts = newLedger(h), newDoubts(h)
 	s.view = viewOf(2)
 	s.view.Self.Phase, s.view.peers = place.Serving, map[uint64]*peer{2: {}}
-	s.view.peers[2].card.Store(&place.Card{Run: 2})
+	s.view.peers[2].status.Store(&place.Status{Run: 2})
 	h.view.Store(s.view)
 	put(s.copy, "k")
 	s.complete, s.note.Complete, s.pen = true, true, replica.Dot{Writer: 7, N: 1}
@@ -121,7 +121,7 @@ func grantor(t *testing.T) *shard {
 
 func (s *shard) claimedBy(t *testing.T, run uint64, term message.Term) message.Promise {
 	t.Helper()
-	answer, err := s.host.onClaims(t.Context(), place.Card{Run: run}, []message.Claim{{Term: term}})
+	answer, err := s.host.onClaims(t.Context(), place.Status{Run: run}, []message.Claim{{Term: term}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,10 +138,10 @@ func TestAMemberGrantsOnlyALaterClaimOfTheRightOwner(t *testing.T) {
 		t.Errorf("the claim of another member gets %+v", p)
 	}
 	later := message.Term{N: promised.N + 1, Run: 2}
-	if p := s.claimedBy(t, 2, later); !p.Granted || !p.Complete || p.Seen[7] != 1 || p.Pen.N != 1 || s.promised != later {
+	if p := s.claimedBy(t, 2, later); !p.Granted || !p.Complete || p.Seen[7] != 1 || p.Writer.N != 1 || s.promised != later {
 		t.Errorf("the claim gets %+v", p)
 	}
-	if p := s.claimedBy(t, 2, later); p.Pen.N != 0 {
+	if p := s.claimedBy(t, 2, later); p.Writer.N != 0 {
 		t.Error("the member has passed the same writer on twice")
 	}
 	if !slices.Equal(s.note.Next, []uint64{2}) {
@@ -151,9 +151,9 @@ func TestAMemberGrantsOnlyALaterClaimOfTheRightOwner(t *testing.T) {
 
 func TestAShardThatDoesNotExistIsRefused(t *testing.T) {
 	h, none := grantor(t).host, message.Claim{Shard: 1}
-	_, errClaim := h.onClaims(t.Context(), place.Card{}, []message.Claim{none})
-	_, errCopy := h.onCopy(t.Context(), place.Card{}, message.Offer{Claim: none})
-	_, errReport := h.onReport(t.Context(), place.Card{}, message.Report{Holdings: []message.Holding{{Claim: none}}})
+	_, errClaim := h.onClaims(t.Context(), place.Status{}, []message.Claim{none})
+	_, errCopy := h.onCopy(t.Context(), place.Status{}, message.Offer{Claim: none})
+	_, errReport := h.onReport(t.Context(), place.Status{}, message.Report{Holdings: []message.Holding{{Claim: none}}})
 	_, errExport := h.Export(message.Fetch{Claim: none})
 	if errs := []error{errClaim, errCopy, errReport, errExport}; slices.Contains(errs, nil) {
 		t.Errorf("the errors are %v", errs)
@@ -162,20 +162,20 @@ func TestAShardThatDoesNotExistIsRefused(t *testing.T) {
 
 // The owner's followers have the changes up to 3, of which those up to 2 are secure.
 func TestAnOwnerReleasesACopyOnlyWhenItIsNotNeeded(t *testing.T) {
-	onDisk := place.Card{Run: 4, Disk: 4}
+	onDisk := place.Status{Run: 4, Disk: 4}
 	for name, c := range map[string]struct {
-		from   place.Card
+		from   place.Status
 		at     uint64
 		change func(*lead, *message.Report)
 		want   message.Advice
 	}{
 		"a secure copy":                 {onDisk, 2, nil, message.Discard},
 		"one of the two disks":          {onDisk, 3, nil, message.AskAgain},
-		"that copy in memory":           {place.Card{Run: 4}, 3, nil, message.Discard},
-		"that copy stays on its disk":   {place.Card{Run: 4, Disk: 4, Keeps: true}, 3, nil, message.Discard},
-		"a follower lacks a change":     {place.Card{Run: 4}, 4, nil, message.AskAgain},
-		"the copy of a follower":        {place.Card{Run: 2}, 2, nil, message.Keep},
-		"the member is suspected":       {place.Card{Run: 5}, 2, nil, message.AskAgain},
+		"that copy in memory":           {place.Status{Run: 4}, 3, nil, message.Discard},
+		"that copy stays on its disk":   {place.Status{Run: 4, Disk: 4, Keeps: true}, 3, nil, message.Discard},
+		"a follower lacks a change":     {place.Status{Run: 4}, 4, nil, message.AskAgain},
+		"the copy of a follower":        {place.Status{Run: 2}, 2, nil, message.Keep},
+		"the member is suspected":       {place.Status{Run: 5}, 2, nil, message.AskAgain},
 		"too few disks work":            {onDisk, 3, func(l *lead, _ *message.Report) { l.badDisks = "n1" }, message.Keep},
 		"the shard is moving":           {onDisk, 2, func(l *lead, _ *message.Report) { l.isPlaced = false }, message.AskAgain},
 		"the owner waits for others":    {onDisk, 9, func(l *lead, _ *message.Report) { l.isWaiting = true }, message.Keep},
@@ -184,7 +184,7 @@ func TestAnOwnerReleasesACopyOnlyWhenItIsNotNeeded(t *testing.T) {
 		"the member has a later term":   {onDisk, 2, func(l *lead, r *message.Report) { r.Holdings[0].Term.N = l.promised.N + 1 }, message.AskAgain},
 
 		"the owner's copy is incomplete": {
-			place.Card{Run: 4, Protocol: place.Protocol}, 2, func(l *lead, _ *message.Report) { l.complete = false }, message.Discard | message.Unavailable,
+			place.Status{Run: 4, Protocol: place.Protocol}, 2, func(l *lead, _ *message.Report) { l.complete = false }, message.Discard | message.Unavailable,
 		},
 	} {
 		l := leadOfThree(t)
@@ -234,11 +234,11 @@ func TestACallerAsksAgainIfItsCopyIsReleasedBeforeItsChangeArrives(t *testing.T)
 }
 
 func TestAnHeirStaysAndHasADiskIfTheMemberHasOne(t *testing.T) {
-	for heir, want := range map[*place.Card]bool{
+	for heir, want := range map[*place.Status]bool{
 		{Phase: place.Serving, Disk: 2}: true, {Phase: place.Serving}: false, {Phase: place.Draining, Disk: 2}: false,
 	} {
 		s := grantor(t)
-		s.host.disk, s.view.Peers, s.view.Cards = &disk{id: 1}, map[uint64]*roster.Peer{2: nil}, map[uint64]place.Card{2: *heir}
+		s.host.disk, s.view.Peers, s.view.Statuses = &disk{id: 1}, map[uint64]*roster.Peer{2: nil}, map[uint64]place.Status{2: *heir}
 		if s.host.HasHeir() != want {
 			t.Errorf("%+v is an heir: %t", *heir, !want)
 		}

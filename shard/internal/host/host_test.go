@@ -55,7 +55,7 @@ func TestARefusedClaimantNextOutranksTheTermOfAFasterClock(t *testing.T) {
 
 func TestAClaimantCountsALossOfWhichItHasHeard(t *testing.T) {
 	s, r := claimant(t)
-	if r.bereaved = true; !r.serves(s) || s.host.lost.Load() != 1 {
+	if r.formerKeys = true; !r.serves(s) || s.host.lost.Load() != 1 {
 		t.Errorf("%d losses, want 1", s.host.lost.Load())
 	}
 }
@@ -63,7 +63,7 @@ func TestAClaimantCountsALossOfWhichItHasHeard(t *testing.T) {
 // Continuing such a writer would leave a gap, and the vector would then claim changes that the copy has never had.
 func TestAClaimantDoesNotContinueAWriterWhoseChangesItLacks(t *testing.T) {
 	s, r := claimant(t)
-	r.answers[0].Shards[0].Pen = replica.Dot{Writer: 7, N: 3}
+	r.answers[0].Shards[0].Writer = replica.Dot{Writer: 7, N: 3}
 	if !r.serves(s) || s.pen.Writer == 7 {
 		t.Errorf("the pen is %v, want a new writer", s.pen)
 	}
@@ -81,7 +81,7 @@ func TestAnOwnerLetsNobodyDiscardACopyThatHasMore(t *testing.T) {
 		s, r := claimant(t)
 		s.view.Missing = 1
 		r.serves(s)
-		if got := s.lead.advise(place.Card{Run: 2}, c.held); got != c.want || (s.lead == nil) != (c.want == message.AskAgain) {
+		if got := s.lead.advise(place.Status{Run: 2}, c.held); got != c.want || (s.lead == nil) != (c.want == message.AskAgain) {
 			t.Errorf("%s: the advice is %d, want %d; the owner serves: %t", name, got, c.want, s.lead != nil)
 		}
 	}
@@ -99,7 +99,7 @@ func TestAFollowerAppliesOnlyTheNextChangeOfItsOwner(t *testing.T) {
 	} {
 		s, _ := claimant(t)
 		s.following = c.following
-		change := replica.Change{Receipt: replica.Receipt{Dot: replica.Dot{Writer: 7, N: c.n}}, Item: replica.ItemOf("k", "")}
+		change := replica.Change{Dedup: replica.Dedup{Dot: replica.Dot{Writer: 7, N: c.n}}, Item: replica.ItemOf("k", "")}
 		got := s.applyPart(message.Part{Term: s.promised, Changes: []replica.Change{change}})
 		if got != c.want || s.copy.Seen.Has(change.Dot) != (c.want == message.Accepted) {
 			t.Errorf("%s: the verdict is %d, and the copy has seen %v", name, got, s.copy.Seen)
@@ -130,7 +130,7 @@ func TestAnAnswerWaitsUntilTheCallersCopyHasItsChange(t *testing.T) {
 			t.Fatal("the call returns while only the owner has its write")
 		}
 		if want == message.OK {
-			s.applyPart(message.Part{Term: s.promised, Changes: []replica.Change{{Receipt: replica.Receipt{Dot: d}, Item: replica.ItemOf("k", "")}}})
+			s.applyPart(message.Part{Term: s.promised, Changes: []replica.Change{{Dedup: replica.Dedup{Dot: d}, Item: replica.ItemOf("k", "")}}})
 		} else { // the owner has crashed
 			s.promise(message.Term{N: s.promised.N + 1})
 		}

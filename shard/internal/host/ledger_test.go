@@ -25,7 +25,7 @@ import (
 func idleHost(t *testing.T, node *hearsay.Node) *Host {
 	h := &Host{run: 1, ctx: t.Context(), node: node, log: slog.New(slog.DiscardHandler), cfg: Config{Name: "m", Shards: 1, MaxBytes: 1 << 20}}
 	h.site = sharding.Site{ForgetAfter: time.Hour, IsRetired: func(member.NodeID, uint64) bool { return false }}
-	h.ledger, h.doubts, h.roster = newLedger(h), newDoubts(h), roster.New(t.Context(), node, "m", 1, 3, &place.Card{})
+	h.ledger, h.doubts, h.roster = newLedger(h), newDoubts(h), roster.New(t.Context(), node, "m", 1, 3, &place.Status{})
 	h.view.Store(viewOf(h.run))
 	h.shards = []*shard{{host: h, copy: replica.New(), view: h.view.Load()}}
 	return h
@@ -41,9 +41,9 @@ func withIdleHost(t *testing.T, nodes int, test func(*testing.T, *hearsaytest.Cl
 // see makes a member see some others, each with the given number as its run, its disk and its ID.
 func (h *Host) see(numbers ...byte) *view {
 	v := viewOf(h.run)
-	v.Self.Phase, v.Peers, v.Cards = place.Serving, map[uint64]*roster.Peer{}, map[uint64]place.Card{}
+	v.Self.Phase, v.Peers, v.Statuses = place.Serving, map[uint64]*roster.Peer{}, map[uint64]place.Status{}
 	for _, n := range numbers {
-		v.Peers[uint64(n)], v.Cards[uint64(n)] = nil, place.Card{ID: member.NodeID{n}, Disk: uint64(n), Phase: place.Serving}
+		v.Peers[uint64(n)], v.Statuses[uint64(n)] = nil, place.Status{ID: member.NodeID{n}, Disk: uint64(n), Phase: place.Serving}
 	}
 	h.view.Store(v)
 	h.ledger.note(v.View)
@@ -89,7 +89,7 @@ func TestTheLedgerMarksAHolderThatMayHaveWrittenAlone(t *testing.T) {
 }
 
 func TestAStoppingMemberMarksTheOnlyDiskThatGoesOn(t *testing.T) {
-	for other, want := range map[*place.Card]bool{
+	for other, want := range map[*place.Status]bool{
 		{Disk: 3, Phase: place.Serving}:                       false,
 		{Disk: 3, Phase: place.Draining}:                      true,
 		{Disk: 3, Phase: place.Serving, Health: place.Failed}: true,
@@ -98,7 +98,7 @@ func TestAStoppingMemberMarksTheOnlyDiskThatGoesOn(t *testing.T) {
 		h := new(Host)
 		h.ledger = newLedger(h)
 		h.ledger.list = holders.List{{Disk: 2}, {Disk: 3}}
-		h.ledger.noteStop(&view{View: &roster.View{Cards: map[uint64]place.Card{2: {Disk: 2, Phase: place.Serving}, 3: *other}}}, false)
+		h.ledger.noteStop(&view{View: &roster.View{Statuses: map[uint64]place.Status{2: {Disk: 2, Phase: place.Serving}, 3: *other}}}, false)
 		h.wantMarks(t, "after the stop", holders.Holder{Disk: 2, Alone: want}, holders.Holder{Disk: 3})
 	}
 }
@@ -114,8 +114,8 @@ func TestFilesAreGivenUpWhenTheirMemberIsBackWithOthers(t *testing.T) {
 func TestAnAbsentHolderIsGivenUpOnlyForAReason(t *testing.T) {
 	withIdleHost(t, 2, func(t *testing.T, c *hearsaytest.Cluster, _ *Host) {
 		stranger, running := member.NodeID{9}, c.Node(1).Self()
-		lastCard := func(epoch, disk uint64) func(*Host) {
-			return func(h *Host) { h.roster.Learn(place.Card{ID: stranger, Epoch: epoch, Phase: place.Gone, Disk: disk}) }
+		lastStatus := func(epoch, disk uint64) func(*Host) {
+			return func(h *Host) { h.roster.Learn(place.Status{ID: stranger, Epoch: epoch, Phase: place.Gone, Disk: disk}) }
 		}
 		for name, one := range map[string]struct {
 			holder holders.Holder
@@ -128,9 +128,9 @@ func TestAnAbsentHolderIsGivenUpOnlyForAReason(t *testing.T) {
 			"another has its name":              {holders.Holder{ID: stranger, Name: running.Name}, nil, true},
 			"it is this member":                 {holders.Holder{ID: c.Node(0).Self().ID}, nil, true},
 			"it is still reading its files":     {holders.Holder{ID: running.ID, Name: running.Name, Unseen: true}, nil, false},
-			"it has handed all over":            {holders.Holder{ID: stranger, Epoch: 2}, lastCard(2, 0), true},
-			"it has stopped with its files":     {holders.Holder{ID: stranger, Epoch: 2}, lastCard(2, 9), false},
-			"an earlier run of it had no files": {holders.Holder{ID: stranger, Epoch: 2}, lastCard(1, 0), false},
+			"it has handed all over":            {holders.Holder{ID: stranger, Epoch: 2}, lastStatus(2, 0), true},
+			"it has stopped with its files":     {holders.Holder{ID: stranger, Epoch: 2}, lastStatus(2, 9), false},
+			"an earlier run of it had no files": {holders.Holder{ID: stranger, Epoch: 2}, lastStatus(1, 0), false},
 		} {
 			h := idleHost(t, c.Node(0))
 			one.holder.Disk = 9

@@ -13,8 +13,8 @@ import (
 type follower struct {
 	lead     *lead
 	peer     *peer
-	card     place.Card // as of the present layout
-	standsIn bool       // see [place.Home]
+	status   place.Status // as of the present layout
+	standsIn bool         // see [place.Home]
 	state    followerState
 	first    message.Offer // the owner's state when it appointed the follower
 
@@ -49,11 +49,11 @@ func newFollower(l *lead, p *peer) *follower {
 }
 
 // counts reports whether writes wait for the follower, if there is no other. A member that is still joining does not count.
-func (f *follower) counts() bool { return f.card.Phase > place.Copying && f.lead.host.cfg.Copies > 1 }
+func (f *follower) counts() bool { return f.status.Phase > place.Copying && f.lead.host.cfg.Copies > 1 }
 
 // isSecond reports whether the follower can be the second member that has a write; see [lead.spansZones].
 func (f *follower) isSecond(spansZones bool) bool {
-	return f.counts() && (!spansZones || f.card.Zone != f.lead.view.Self.Zone)
+	return f.counts() && (!spansZones || f.status.Zone != f.lead.view.Self.Zone)
 }
 
 func (f *follower) has(n position) bool { return f.state == current && f.acked >= n }
@@ -143,7 +143,7 @@ func (f *follower) heed(v message.Verdict, at position) {
 }
 
 func (f *follower) becomeCurrent(at position) {
-	f.state, f.sent, f.first.Seen, f.needsTicket = current, at, nil, f.card.Disk != 0
+	f.state, f.sent, f.first.Seen, f.needsTicket = current, at, nil, f.status.Disk != 0
 	if len(f.backlog) > 0 && position(f.backlog[0].N) <= at { // they were in the snapshot
 		f.take(min(len(f.backlog), int(at-position(f.backlog[0].N))+1))
 	}

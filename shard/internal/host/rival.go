@@ -63,7 +63,7 @@ func (h *Host) takenBy(name string) error {
 
 // yieldToRival ends the run when a holder of the other kind turns out to precede this one, as it may after a partition.
 func (h *Host) yieldToRival() {
-	var rival *place.Card
+	var rival *place.Status
 	h.await(h.ctx, func(v *view) bool {
 		rival = v.Rival
 		return rival != nil

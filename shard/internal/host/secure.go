@@ -101,7 +101,7 @@ func (l *lead) release(w waiter) bool {
 		w.reply(w.response)
 	case w.at > l.copied || l.badDisks == "":
 		return false
-	case l.view.hasCompany: // the caller tries again, until the member has stopped or a disk works
+	case l.view.hasSuccessor: // the caller tries again, until the member has stopped or a disk works
 		w.reply(message.Response{Status: message.Interrupted})
 	default:
 		w.reply(message.Response{Status: message.NoDisk, Value: l.badDisks})
@@ -205,7 +205,7 @@ type disks struct {
 	first, second     position // of the two that are furthest
 }
 
-func (d *disks) add(c *place.Card, saved position) {
+func (d *disks) add(c *place.Status, saved position) {
 	if c.Disk == 0 {
 		return
 	}
@@ -227,28 +227,28 @@ func (l *lead) savedUpTo() position {
 	d.add(self, l.own.saved)
 	for _, f := range l.followers {
 		if f.counts() {
-			d.add(&f.card, f.disk.saved)
+			d.add(&f.status, f.disk.saved)
 		}
 	}
 	needed := min(d.all, 2)
 	switch {
-	case l.view.hasCompany && self.Disk != 0 && d.all == 1:
+	case l.view.hasSuccessor && self.Disk != 0 && d.all == 1:
 		needed = 2
 	case l.view.isPair && d.slow+d.failed > 0:
 		needed = 1
 	}
 	l.hasDisks = d.all > 0
-	unaware := l.view.unaware
+	namesNoPeer := l.view.namesNoPeer
 	switch {
-	case unaware != nil && unaware.Health == place.Failed:
-		l.badDisks = strconv.Quote(l.host.nameOf(unaware.ID))
+	case namesNoPeer != nil && namesNoPeer.Health == place.Failed:
+		l.badDisks = strconv.Quote(l.host.nameOf(namesNoPeer.ID))
 	case d.all-d.failed >= needed:
 		l.badDisks = ""
 	case l.badDisks == "":
 		l.badDisks = l.nameBadDisks()
 	}
 	switch {
-	case unaware != nil:
+	case namesNoPeer != nil:
 		return nowhere
 	case needed == 0:
 		return l.position()
@@ -263,7 +263,7 @@ func (l *lead) savedUpTo() position {
 func (l *lead) nameBadDisks() string {
 	var names []string
 	for _, home := range l.view.Homes[l.index] {
-		if c := l.view.Cards[home.Run]; c.Health == place.Failed {
+		if c := l.view.Statuses[home.Run]; c.Health == place.Failed {
 			names = append(names, strconv.Quote(l.host.nameOf(c.ID)))
 		}
 	}

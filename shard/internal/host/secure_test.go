@@ -26,7 +26,7 @@ func leadOfThree(t *testing.T) *lead {
 	for i, acked := range []position{4, 3} {
 		run := uint64(2 + i)
 		f := newFollower(l, &peer{Peer: &roster.Peer{Peer: &link.Peer{Run: run}}})
-		f.card, f.state, f.acked = place.Card{Run: run, Phase: place.Serving}, current, acked
+		f.status, f.state, f.acked = place.Status{Run: run, Phase: place.Serving}, current, acked
 		l.followers = append(l.followers, f)
 	}
 	return l
@@ -37,7 +37,7 @@ func (l *lead) giveDisks(own position, others ...position) {
 	l.host.disk, l.view.Self.Disk, l.own.saved = &disk{id: 1}, 1, own
 	for i, saved := range others {
 		f := l.followers[i]
-		f.card.Disk, f.disk.saved = f.card.Run, saved
+		f.status.Disk, f.disk.saved = f.status.Run, saved
 	}
 }
 
@@ -47,13 +47,13 @@ func TestAChangeIsCopiedWhenAFollowerThatCountsHasIt(t *testing.T) {
 		want   position
 	}{
 		"both count":                      {func(_, _ *follower) {}, 4},
-		"one is still joining":            {func(ahead, _ *follower) { ahead.card.Phase = place.Copying }, 3},
+		"one is still joining":            {func(ahead, _ *follower) { ahead.status.Phase = place.Copying }, 3},
 		"one has not accepted":            {func(ahead, _ *follower) { ahead.state = appointed }, 3},
 		"neither has accepted":            {func(ahead, behind *follower) { ahead.state, behind.state = appointed, queued }, nowhere},
-		"both are still joining":          {func(ahead, behind *follower) { ahead.card.Phase, behind.card.Phase = place.Copying, place.Copying }, 5},
-		"one is in another zone":          {func(_, behind *follower) { behind.card.Zone = "b" }, 3},
-		"that one has not accepted yet":   {func(_, behind *follower) { behind.card.Zone, behind.state = "b", appointed }, nowhere},
-		"that one is fetching a snapshot": {func(_, behind *follower) { behind.card.Zone, behind.state = "b", fetching }, 4},
+		"both are still joining":          {func(ahead, behind *follower) { ahead.status.Phase, behind.status.Phase = place.Copying, place.Copying }, 5},
+		"one is in another zone":          {func(_, behind *follower) { behind.status.Zone = "b" }, 3},
+		"that one has not accepted yet":   {func(_, behind *follower) { behind.status.Zone, behind.state = "b", appointed }, nowhere},
+		"that one is fetching a snapshot": {func(_, behind *follower) { behind.status.Zone, behind.state = "b", fetching }, 4},
 	} {
 		l := leadOfThree(t)
 		c.change(l.followers[0], l.followers[1])
@@ -75,14 +75,14 @@ func TestAChangeIsSavedWhenTwoDisksHaveItOrAllThatCan(t *testing.T) {
 		"two disks":   {disks: []position{3, 2}, want: 2},
 		"three disks": {disks: []position{1, 4, 3}, want: 3},
 
-		"one of a joining member": {[]position{3, 4, 1}, func(l *lead) { l.followers[0].card.Phase = place.Copying }, 1, false},
+		"one of a joining member": {[]position{3, 4, 1}, func(l *lead) { l.followers[0].status.Phase = place.Copying }, 1, false},
 		"a sound pair":            {[]position{3, 2}, func(l *lead) { l.view.isPair = true }, 2, false},
-		"a pair with a slow one":  {[]position{3, 2}, func(l *lead) { l.view.isPair, l.followers[0].card.Health = true, place.Slow }, 3, false},
-		"a pair with a bad one":   {[]position{3, 2}, func(l *lead) { l.view.isPair, l.followers[0].card.Health = true, place.Failed }, 3, false},
-		"a bad one in no pair":    {[]position{3, 2}, func(l *lead) { l.followers[0].card.Health = place.Failed }, 2, true},
+		"a pair with a slow one":  {[]position{3, 2}, func(l *lead) { l.view.isPair, l.followers[0].status.Health = true, place.Slow }, 3, false},
+		"a pair with a bad one":   {[]position{3, 2}, func(l *lead) { l.view.isPair, l.followers[0].status.Health = true, place.Failed }, 3, false},
+		"a bad one in no pair":    {[]position{3, 2}, func(l *lead) { l.followers[0].status.Health = place.Failed }, 2, true},
 
-		"a stopping member alone":            {[]position{3}, func(l *lead) { l.view.hasCompany = true }, nowhere, true},
-		"a disk that names no other":         {[]position{3, 3, 3}, func(l *lead) { l.view.unaware = &place.Card{Health: place.Slow} }, nowhere, false},
+		"a stopping member alone":            {[]position{3}, func(l *lead) { l.view.hasSuccessor = true }, nowhere, true},
+		"a disk that names no other":         {[]position{3, 3, 3}, func(l *lead) { l.view.namesNoPeer = &place.Status{Health: place.Slow} }, nowhere, false},
 		"the followers' names are not saved": {[]position{1, 3, 3}, func(l *lead) { l.noted = 1 }, nowhere, false},
 		"nor can they be":                    {[]position{1, 3, 3}, func(l *lead) { l.noted, l.view.Self.Health = 1, place.Slow }, 3, false},
 	} {
@@ -106,7 +106,7 @@ func TestOnlyACurrentFollowerWithoutDisksIsAnsweredBeforeItsWriteIsSecure(t *tes
 		"it is no follower":       func(_ *lead, q *message.Request) { q.Follower = 9 },
 		"it has another term":     func(_ *lead, q *message.Request) { q.Promised.N-- },
 		"it needs a snapshot":     func(l *lead, _ *message.Request) { l.followers[0].state = fetching },
-		"another zone has a copy": func(l *lead, _ *message.Request) { l.followers[1].card.Zone = "b" },
+		"another zone has a copy": func(l *lead, _ *message.Request) { l.followers[1].status.Zone = "b" },
 		"there are disks":         func(l *lead, _ *message.Request) { l.hasDisks = true },
 	} {
 		l := leadOfThree(t)
@@ -140,14 +140,14 @@ func TestWithTooFewDisksACopiedChangeIsReadButNotAcknowledged(t *testing.T) {
 	} {
 		l, got := leadOfThree(t), waits
 		l.giveDisks(4, 2)
-		l.view.hasCompany = c.isStopping
+		l.view.hasSuccessor = c.isStopping
 		c.reply = func(r message.Response) { got = r.Status }
 		l.waiters = []waiter{c.waiter}
 		l.advance()
 		if c.at > 2 && got != waits {
 			t.Errorf("%s: while the disks work, the status is %d", name, got)
 		}
-		l.followers[0].card.Health = place.Failed
+		l.followers[0].status.Health = place.Failed
 		l.advance()
 		if got != c.want {
 			t.Errorf("%s: the status is %d, want %d", name, got, c.want)

@@ -89,7 +89,7 @@ func (r *round) judge(s *shard, promises []message.Promise, isLive bool) (_ verd
 		return waiting, namesOf(awaited)
 	case len(awaited) > 0 || r.view.Missing > 0 || r.unsure:
 		return incomplete, namesOf(awaited)
-	case r.bereaved || len(r.absent) > 0:
+	case r.formerKeys || len(r.absent) > 0:
 		return partial, ""
 	}
 	return whole, ""
@@ -97,7 +97,7 @@ func (r *round) judge(s *shard, promises []message.Promise, isLive bool) (_ verd
 
 // judgeSaved judges a shard of which the only complete copies are from disks.
 func (r *round) judgeSaved(s *shard, copies []holders.Copy) (_ verdict, awaits string) {
-	hasStrangers := slices.ContainsFunc(r.view.Absent, func(c place.Card) bool { return c.Disk == 0 })
+	hasStrangers := slices.ContainsFunc(r.view.Absent, func(c place.Status) bool { return c.Disk == 0 })
 	judged := holders.Judge(copies, r.absent, hasStrangers)
 	switch {
 	case judged == holders.Wait:
@@ -116,7 +116,7 @@ func (r *round) hasNoRoom(s *shard, promises []message.Promise) bool {
 		return false
 	}
 	for k, p := range promises {
-		if p.Complete && !r.peers[k].card.Load().Keeps {
+		if p.Complete && !r.peers[k].status.Load().Keeps {
 			return false
 		}
 	}

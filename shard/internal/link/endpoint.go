@@ -3,7 +3,7 @@
 // Calls and changes travel over one connection for each pair of members, which both use (session.go). Copies of shards take a second
 // one, so that a hand-over delays no call (fetch.go). TCP's own window limits what is in flight. While a peer has no session,
 // because TCP does not reach it, the same messages travel as requests of the node (bundle.go). Only
-// [Peer] makes that choice. Letters, which are few and small, are always requests (letters.go).
+// [Peer] makes that choice. RPCs, which are few and small, are always requests (rpc.go).
 //
 // Each message names the run for which it is meant, since a member that has restarted or reopened the map has nothing of its earlier run.
 package link
@@ -36,9 +36,9 @@ type Server interface {
 
 // Roster is what an endpoint needs of the list of members.
 type Roster interface {
-	Self() place.Card
-	// Learn takes the card that the sender of a letter has enclosed.
-	Learn(...place.Card)
+	Self() place.Status
+	// Learn takes the status that the sender of an RPC has enclosed.
+	Learn(...place.Status)
 	// NoteClosed says that the run of a peer has ended.
 	NoteClosed(*Peer)
 }

@@ -16,10 +16,10 @@ import (
 const (
 	// KeyMax and ValueMax are the sizes of the largest key and value.
 	KeyMax, ValueMax = 1024, 256 << 10
-	// CallTimeout is how long a call retries. Receipts must outlast it.
+	// CallTimeout is how long a call retries. Deduplication records must outlast it.
 	CallTimeout = time.Minute
-	// TurnLimit is how long a member may keep other writers of a key waiting.
-	TurnLimit = time.Second
+	// LockLimit is how long a member may hold the lock of a key, which keeps other writers waiting.
+	LockLimit = time.Second
 	// AnswerMax is the size of the largest response that fits into an answer of the node.
 	AnswerMax = 1000 << 10
 )
@@ -69,18 +69,18 @@ const (
 	Put
 	Swap // a put or a deletion, if the key still has the given version
 	Delete
-	Withdraw // changes no key, but leaves the receipt of a withdrawn swap
-	Turn     // a read of a state that may not last, after which other writers wait for the caller's Swap or Check
+	Withdraw // changes no key, but leaves the deduplication record of a withdrawn swap
+	Lock     // reads a state that may not last, and locks the key until the caller's Swap or Check
 	Check    // a swap that writes nothing
 	Run      // runs the operation Name with the argument Value
-	Watch    // a read that waits until the key has another version; the Lane names the watch
+	Watch    // a read that waits until the key has another version; the Session names the watch
 	List     // the next items of a shard whose keys begin with Name; Version is the last key of the page before
 	Count    // the number of keys in a shard
 	Fill     // the result of a load that the owner has left to the caller
 	ops
 )
 
-// Writes reports whether a call of this kind may change its shard, and so needs a lane.
+// Writes reports whether a call of this kind may change its shard, and so needs a client session.
 func (op Op) Writes() bool { return (Put <= op && op <= Withdraw) || op == Run }
 
 // Flags qualify a request.
@@ -97,7 +97,7 @@ const (
 
 // Request is a call of the map, as the owner gets it.
 type Request struct {
-	Lane, Seq    uint64 // of a write
+	Session, Seq uint64 // of a write: its client session, and its number in that
 	Op           Op
 	Key, Version string
 	// Value is only lent to whoever gets the request; see [Request.Keep].
@@ -108,7 +108,7 @@ type Request struct {
 	Flags  Flags
 	Expiry Expiry
 	Name   string
-	Token  uint64 // names a turn or a load
+	Token  uint64 // names a key lock or a load
 	// Follower is the caller's run, if it follows the shard in the promised term. Its copy may then count as the second one.
 	Follower uint64
 	// Seen is the newest state of the shard that the caller knows. It is set if the call may delete the key.
@@ -129,7 +129,7 @@ func (q *Request) Size() int { return len(q.Key) + len(q.Version) + len(q.Value)
 
 // AppendTo encodes a request.
 func (q *Request) AppendTo(b []byte) []byte {
-	b = field.AppendNumbers(field.AppendID(b, q.Lane), q.Seq, uint64(q.Op))
+	b = field.AppendNumbers(field.AppendID(b, q.Session), q.Seq, uint64(q.Op))
 	b = field.AppendText(field.AppendText(field.AppendText(b, q.Key), q.Version), q.Value)
 	b = field.AppendNumbers(field.AppendID(b, q.Promised.Run), q.Promised.N)
 	b = field.AppendText(field.AppendNumbers(b, uint64(q.Shard), uint64(q.Flags), uint64(q.Expiry), q.Token, q.Follower), q.Name)
@@ -142,7 +142,7 @@ func (q *Request) AppendTo(b []byte) []byte {
 
 // ReadRequest decodes a request.
 func ReadRequest(in *field.Bytes) Request {
-	q := Request{Lane: in.ID(), Seq: in.Number(), Op: Op(in.Number()), Key: string(in.Text()), Version: string(in.Text()), Value: in.Text()}
+	q := Request{Session: in.ID(), Seq: in.Number(), Op: Op(in.Number()), Key: string(in.Text()), Version: string(in.Text()), Value: in.Text()}
 	q.Promised = Term{Run: in.ID(), N: in.Number()}
 	if q.Op >= ops {
 		in.Fail()

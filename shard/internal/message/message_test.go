@@ -12,7 +12,7 @@ import (
 func exampleBatch() Batch {
 	d := replica.Dot{Writer: 1, N: 2}
 	item := replica.NewItem("k", replica.Version{Dot: d, Written: 3, Expires: 4}, []byte("v"))
-	return Batch{Parts: []Part{{9, Term{8, 5}, []replica.Change{{Receipt: replica.Receipt{Dot: d, Seq: 6, Written: 7}, Item: item, Lane: 5}}}}}
+	return Batch{Parts: []Part{{9, Term{8, 5}, []replica.Change{{Dedup: replica.Dedup{Dot: d, Seq: 6, Written: 7}, Item: item, Session: 5}}}}}
 }
 
 // The encodings are part of the protocol between releases.
@@ -20,7 +20,7 @@ func TestEncodingsAreStable(t *testing.T) {
 	const one, five = "0000000000000001", "0000000000000005"
 	const request, change = five + "0202" + "016b" + "0174" + "0176" + five + "08", one + five + "020607" + "016b" + "0d" + one + "0203040176"
 	q := Request{
-		Lane: 5, Seq: 2, Op: Swap, Key: "k", Version: "t", Value: []byte("v"), Promised: Term{8, 5},
+		Session: 5, Seq: 2, Op: Swap, Key: "k", Version: "t", Value: []byte("v"), Promised: Term{8, 5},
 		Shard: 9, Flags: Removes, Expiry: At(1), Token: 4, Follower: 6, Name: "n", Seen: replica.Vector{1: 2}, Patience: 7,
 	}
 	r := Response{Status: Full, Version: "t", Value: "v", Dot: replica.Dot{Writer: 1, N: 2}, Expires: 4, Forgets: true}

@@ -1,9 +1,9 @@
 // Package place decides which members should have each shard of a map. It has no locks, clocks or I/O.
 //
 // A hash ring of the members that serve gives each shard its owner. All members must agree on the owners, so these depend only
-// on the members' cards. Each owner chooses its followers by its own options.
+// on the members' statuses. Each owner chooses its followers by its own options.
 //
-// A member that has stopped with its copies on its disk *rests* for as long as the card of some member awaits it. It keeps its
+// A member that has stopped with its copies on its disk *rests* for as long as the status of some member awaits it. It keeps its
 // places on the ring, so that its restart moves nothing. The first of a shard's running members then is the owner, and further
 // members get a copy only if fewer than two would be running.
 package place
@@ -26,14 +26,14 @@ func ShardOf(key string, shards int) int { return int(ring.Position([]byte(key))
 
 // Members is what a layout depends on.
 type Members struct {
-	Cards   map[uint64]Card // of the reachable members, by run
-	Missing int             // members that are absent, and may have copies
-	Overdue []member.NodeID // resting members whose copies this member wants replaced; sorted
+	Statuses map[uint64]Status // of the reachable members, by run
+	Missing  int               // members that are absent, and may have copies
+	Overdue  []member.NodeID   // resting members whose copies this member wants replaced; sorted
 }
 
 // resting returns the members that have stopped or are stopping with their copies, sorted by ID.
 func (m Members) resting() (all []Resting) {
-	for _, c := range m.Cards {
+	for _, c := range m.Statuses {
 		if c.Phase > Waiting && c.Phase < Leaving {
 			all = append(all, c.Awaits...)
 		}
@@ -47,7 +47,7 @@ func (m Members) resting() (all []Resting) {
 
 // sumOfBadDisks is a part of [Layout.Sum], since the health of disks decides who stands in.
 func (m Members) sumOfBadDisks() (sum uint64) {
-	for run, c := range m.Cards {
+	for run, c := range m.Statuses {
 		sum += uint64(c.Health) * (run << 2)
 	}
 	return sum
@@ -85,11 +85,11 @@ func New(shards, copies int) *Layout {
 
 // IsFor reports whether the layout, and whatever an owner decides by it, stays the same with these members.
 func (l *Layout) IsFor(m Members) bool {
-	alike := func(a, b Card) bool {
-		hasSameDisk := a.Health == b.Health && a.Unaware == b.Unaware
+	alike := func(a, b Status) bool {
+		hasSameDisk := a.Health == b.Health && a.NamesNoPeer == b.NamesNoPeer
 		return hasSameDisk && a.Phase == b.Phase && a.Unsure == b.Unsure && a.GivenUp == b.GivenUp
 	}
-	return l.Missing == m.Missing && maps.EqualFunc(l.Cards, m.Cards, alike) &&
+	return l.Missing == m.Missing && maps.EqualFunc(l.Statuses, m.Statuses, alike) &&
 		slices.Equal(l.Overdue, m.Overdue) && slices.Equal(l.Resting, m.resting())
 }
 
@@ -97,7 +97,7 @@ func (l *Layout) IsFor(m Members) bool {
 func (l *Layout) With(m Members) *Layout {
 	next := &Layout{Members: m, Homes: make([][]Home, len(l.Homes)), Resting: m.resting(), copies: l.copies, ring: l.ring}
 	isChanging := false
-	for run, c := range m.Cards {
+	for run, c := range m.Statuses {
 		if c.Phase.Serves() {
 			next.Sum += run
 		}
@@ -148,7 +148,7 @@ func (l *Layout) Owner(shard int) uint64 {
 
 // Any reports whether some member is in a phase of some kind.
 func (l *Layout) Any(is func(Phase) bool) bool {
-	for _, c := range l.Cards {
+	for _, c := range l.Statuses {
 		if is(c.Phase) {
 			return true
 		}
@@ -163,11 +163,11 @@ func Between(first, last Phase) func(Phase) bool {
 
 // InOneZone reports whether all homes of a shard are in one zone, although the members that serve are in several.
 func (l *Layout) InOneZone(shard int) bool {
-	zone := l.Cards[l.Owner(shard)].Zone
-	if slices.ContainsFunc(l.Homes[shard], func(h Home) bool { return l.Cards[h.Run].Zone != zone }) {
+	zone := l.Statuses[l.Owner(shard)].Zone
+	if slices.ContainsFunc(l.Homes[shard], func(h Home) bool { return l.Statuses[h.Run].Zone != zone }) {
 		return false
 	}
-	for _, c := range l.Cards {
+	for _, c := range l.Statuses {
 		if c.Phase.Serves() && c.Zone != zone {
 			return true
 		}

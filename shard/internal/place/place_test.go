@@ -13,15 +13,15 @@ import (
 
 // layoutOf returns the layout of members in some zones, each of which is a letter, and a plain ring of them.
 func layoutOf(zones string) (*Layout, *ring.Ring) {
-	cards := map[uint64]Card{}
+	statuses := map[uint64]Status{}
 	var members []ring.Member
 	for i, zone := range zones {
 		sum := sha256.Sum256(fmt.Append(nil, zones, i))
-		c := Card{ID: member.NodeID(sum[:member.NodeIDSize]), Run: uint64(i + 1), Zone: string(zone), Phase: Serving, Protocol: Protocol}
-		cards[c.Run], members = c, append(members, ring.Member{ID: c.ID, State: member.Alive, Zone: c.Zone})
+		c := Status{ID: member.NodeID(sum[:member.NodeIDSize]), Run: uint64(i + 1), Zone: string(zone), Phase: Serving, Protocol: Protocol}
+		statuses[c.Run], members = c, append(members, ring.Member{ID: c.ID, State: member.Alive, Zone: c.Zone})
 	}
 	old, _ := ring.New(ring.Options{Replicas: 3}, members)
-	return New(256, 3).With(Members{Cards: cards}), old
+	return New(256, 3).With(Members{Statuses: statuses}), old
 }
 
 func TestNoMemberHoldsMoreThanTwiceTheMeanShare(t *testing.T) {
@@ -31,7 +31,7 @@ func TestNoMemberHoldsMoreThanTwiceTheMeanShare(t *testing.T) {
 		for shard, homes := range l.Homes {
 			want := old.Replicas(binary.BigEndian.AppendUint16(nil, uint16(shard)))
 			for i, h := range homes {
-				if held[h.Run]++; (i == 0 || isEven) && l.Cards[h.Run].ID != want[i].ID {
+				if held[h.Run]++; (i == 0 || isEven) && l.Statuses[h.Run].ID != want[i].ID {
 					t.Fatalf("%s: home %d of shard %d is not that of the ring", zones, i, shard)
 				}
 			}
@@ -53,9 +53,9 @@ func TestNobodyStandsInWhileSeveralDisksAreSlow(t *testing.T) {
 		standsIn      bool
 	}{{Slow, Working, false}, {Slow, Failed, true}, {Failed, Failed, true}, {Slow, Slow, false}} {
 		l, _ := layoutOf("aaaaaa")
-		for run, card := range l.Cards {
-			card.Disk, card.Health = run, map[uint64]Health{1: c.first, 2: c.second}[run]
-			l.Cards[run] = card
+		for run, status := range l.Statuses {
+			status.Disk, status.Health = run, map[uint64]Health{1: c.first, 2: c.second}[run]
+			l.Statuses[run] = status
 		}
 		got := slices.ContainsFunc(l.With(l.Members).Homes, func(homes []Home) bool { return len(homes) > 3 })
 		if got != c.standsIn {
@@ -67,9 +67,9 @@ func TestNobodyStandsInWhileSeveralDisksAreSlow(t *testing.T) {
 // Otherwise writes would fail although two disks can take them.
 func TestASlowDiskStandsInForAFailedOneIfNoOtherCan(t *testing.T) {
 	three, _ := layoutOf("aaa")
-	for run, card := range three.Cards {
-		card.Disk, card.Health = run, map[uint64]Health{1: Slow, 2: Failed}[run]
-		three.Cards[run] = card
+	for run, status := range three.Statuses {
+		status.Disk, status.Health = run, map[uint64]Health{1: Slow, 2: Failed}[run]
+		three.Statuses[run] = status
 	}
 	for shard, homes := range New(256, 2).With(three.Members).Homes {
 		if usable := slices.DeleteFunc(slices.Clone(homes), func(h Home) bool { return h.Run == 2 }); len(usable) != 2 {
@@ -81,9 +81,9 @@ func TestASlowDiskStandsInForAFailedOneIfNoOtherCan(t *testing.T) {
 // An owner tells a stand-in to keep its copy only if their sums are equal. Otherwise the stand-in would not ask again.
 func TestTheSumDependsOnTheHealthOfDisks(t *testing.T) {
 	l, _ := layoutOf("aaa")
-	first := l.Cards[1]
+	first := l.Statuses[1]
 	first.Health = Slow
-	l.Cards[1] = first
+	l.Statuses[1] = first
 	if l.With(l.Members).Sum == l.Sum {
 		t.Error("a slow disk leaves the sum as it was")
 	}

@@ -10,8 +10,8 @@ import (
 
 // seat is a member while a plan is made.
 type seat struct {
-	Card     // of a resting member, it has only the ID and the zone
-	held int // shards
+	Status     // of a resting member, it has only the ID and the zone
+	held   int // shards
 }
 
 func (s *seat) runs() bool { return s.Run != 0 }
@@ -51,9 +51,9 @@ func anybody(*seat) bool { return true }
 // plan places the shards on the members in some phases, and on those that rest. It returns only running homes.
 func (l *Layout) plan(counts func(Phase) bool, resting []Resting) [][]Home {
 	byID := map[member.NodeID]*seat{}
-	for _, c := range l.Cards {
+	for _, c := range l.Statuses {
 		if counts(c.Phase) {
-			byID[c.ID] = &seat{Card: c}
+			byID[c.ID] = &seat{Status: c}
 		}
 	}
 	if len(byID) == 0 {
@@ -63,7 +63,7 @@ func (l *Layout) plan(counts func(Phase) bool, resting []Resting) [][]Home {
 	preferred, others := running, len(byID)
 	for _, r := range resting {
 		if byID[r.ID] == nil {
-			byID[r.ID] = &seat{Card: Card{ID: r.ID, Zone: r.Zone}}
+			byID[r.ID] = &seat{Status: Status{ID: r.ID, Zone: r.Zone}}
 		}
 	}
 	if len(byID) > others {
@@ -85,7 +85,7 @@ func (l *Layout) plan(counts func(Phase) bool, resting []Resting) [][]Home {
 // cause is a load or a device that they share, and further copies would only add to it.
 func (l *Layout) worstThatWorks() Health {
 	slow := 0
-	for _, c := range l.Cards {
+	for _, c := range l.Statuses {
 		if c.Health == Slow {
 			slow++
 		}

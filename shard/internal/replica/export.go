@@ -18,8 +18,8 @@ import (
 //	kind                 kindWhole or kindDelta
 //	sum                  only in a delta: see [Replica.sum]
 //	dots                 only in a delta with Query.Dots: the number of writers, and for each its ID, a count, and the gaps between numbers
-//	three counts         of writers, receipts and items
-//	writers, receipts    each receipt with its result
+//	three counts         of writers, deduplication records and items
+//	writers, deduplication records    each deduplication record with its result
 //	items                in a delta, only those with a version that the asker has not seen
 //
 // A copy keeps no trace of a deletion, so a delta cannot list deleted keys. The asker finds out by the sum whether it has
@@ -58,12 +58,12 @@ func (r *Replica) Export(q Query) io.Reader {
 			b = r.appendDots(b)
 		}
 	}
-	b = field.AppendNumbers(b, uint64(len(r.Seen)), uint64(len(r.receipts)), uint64(len(e.items)))
+	b = field.AppendNumbers(b, uint64(len(r.Seen)), uint64(len(r.dedups)), uint64(len(e.items)))
 	for writer, n := range r.Seen {
 		b = field.AppendNumbers(field.AppendID(b, writer), n)
 	}
-	for lane, last := range r.receipts {
-		b = field.AppendNumbers(field.AppendID(field.AppendID(b, lane), last.Writer), last.N, last.Seq, last.Written)
+	for session, last := range r.dedups {
+		b = field.AppendNumbers(field.AppendID(field.AppendID(b, session), last.Writer), last.N, last.Seq, last.Written)
 		b = field.AppendText(b, last.Result)
 	}
 	e.rest = string(b)
@@ -135,17 +135,17 @@ func Import(from io.Reader, q Query, base *Replica) (*Replica, error) {
 			r.keepOnly(in.dots())
 		}
 	}
-	writers, lanes, items := in.number(), in.number(), in.number()
+	writers, sessions, items := in.number(), in.number(), in.number()
 	head := New()
 	for ; writers > 0 && in.err == nil; writers-- {
 		writer := in.id()
 		head.Seen[writer] = in.number()
 	}
-	for ; lanes > 0 && in.err == nil; lanes-- {
-		lane := in.id()
-		last := Receipt{Dot: Dot{in.id(), in.number()}, Seq: in.number(), Written: in.number()}
+	for ; sessions > 0 && in.err == nil; sessions-- {
+		session := in.id()
+		last := Dedup{Dot: Dot{in.id(), in.number()}, Seq: in.number(), Written: in.number()}
 		last.Result = string(in.text(in.scratch[:0], in.number()))
-		head.setReceipt(lane, last)
+		head.setDedup(session, last)
 	}
 	r.SetHead(head)
 	for ; items > 0 && in.err == nil; items-- {

@@ -25,7 +25,7 @@ func FuzzImportIntoACopy(f *testing.F) {
 			own.Clone().Join(r)
 			whole := Query{}
 			again, err := Import(r.Export(whole), whole, nil)
-			if err != nil || !maps.Equal(again.Seen, r.Seen) || !maps.Equal(again.receipts, r.receipts) {
+			if err != nil || !maps.Equal(again.Seen, r.Seen) || !maps.Equal(again.dedups, r.dedups) {
 				t.Fatalf("the copy %+v has become %+v; error %v", r, again, err)
 			}
 			for item := range again.Changes(r) {

@@ -16,15 +16,15 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
 )
 
-// Receipt records the last write of a lane that a shard has applied. A lane numbers writes that follow one another, so
-// one receipt for each lane is enough to recognize any retry.
-type Receipt struct {
+// Dedup is a deduplication record: the last write of a client session that a shard has applied. A session numbers writes that follow
+// one another, so one record for each session is enough to recognize any retry.
+type Dedup struct {
 	Dot
 	Seq, Written uint64
 	Result       string // see [ResultOf]; empty for other writes than operations
 }
 
-// ResultOf returns what the receipt of an operation keeps: the [Record.Tag] of the versions on which it has run, and its answer.
+// ResultOf returns what the deduplication record of an operation keeps: the [Record.Tag] of the versions on which it has run, and its answer.
 func ResultOf(base Record, answer []byte) string {
 	return string(append(field.AppendText(make([]byte, 0, 16+len(answer)), base.Tag()), answer...))
 }
@@ -35,14 +35,14 @@ func SplitResult(result string) (base, answer string) {
 	return in.Text(), in.Rest
 }
 
-// Withdrawn is set in the Seq of a receipt whose caller has given the write up. A join drops the value of that write.
+// Withdrawn is set in the Seq of a deduplication record whose caller has given the write up. A join drops the value of that write.
 const Withdrawn = 1 << 63
 
 // Change replaces the record of one key.
 type Change struct {
-	Receipt
-	Item Item
-	Lane uint64 // 0 if no caller will retry it, as for an expiry; the receipt is then not kept
+	Dedup
+	Item    Item
+	Session uint64 // 0 if no caller will retry it, as for an expiry; the deduplication record is then not kept
 }
 
 // Size is about the length of the encoded change.
@@ -50,13 +50,13 @@ func (c Change) Size() int64 { return int64(len(c.Item) + len(c.Result) + 48) }
 
 // AppendTo encodes a change.
 func (c Change) AppendTo(b []byte) []byte {
-	b = field.AppendNumbers(field.AppendID(field.AppendID(b, c.Writer), c.Lane), c.N, c.Seq, c.Written)
+	b = field.AppendNumbers(field.AppendID(field.AppendID(b, c.Writer), c.Session), c.N, c.Seq, c.Written)
 	return field.AppendText(append(b, c.Item...), c.Result)
 }
 
 // ReadChange decodes a change into memory of its own.
 func ReadChange(in *field.Bytes) (c Change) {
-	c.Writer, c.Lane = in.ID(), in.ID()
+	c.Writer, c.Session = in.ID(), in.ID()
 	c.N, c.Seq, c.Written = in.Number(), in.Number(), in.Number()
 	c.Item = ReadItem(in)
 	c.Result = string(in.Text())
@@ -67,26 +67,26 @@ func ReadChange(in *field.Bytes) (c Change) {
 type Replica struct {
 	Seen        Vector
 	table       table
-	receipts    map[uint64]Receipt // by lane
+	dedups      map[uint64]Dedup // by client session
 	resultBytes int64
 }
 
 // New returns a copy that has seen nothing.
-func New() *Replica { return &Replica{Seen: Vector{}, receipts: map[uint64]Receipt{}} }
+func New() *Replica { return &Replica{Seen: Vector{}, dedups: map[uint64]Dedup{}} }
 
 // Clone returns a copy that shares only the items, which never change.
 func (r *Replica) Clone() *Replica {
-	return &Replica{maps.Clone(r.Seen), r.table.clone(), maps.Clone(r.receipts), r.resultBytes}
+	return &Replica{maps.Clone(r.Seen), r.table.clone(), maps.Clone(r.dedups), r.resultBytes}
 }
 
 // Head returns a copy without the items.
 func (r *Replica) Head() *Replica {
-	return &Replica{Seen: maps.Clone(r.Seen), receipts: maps.Clone(r.receipts), resultBytes: r.resultBytes}
+	return &Replica{Seen: maps.Clone(r.Seen), dedups: maps.Clone(r.dedups), resultBytes: r.resultBytes}
 }
 
-// SetHead takes over the vector and the receipts of another copy.
+// SetHead takes over the vector and the deduplication records of another copy.
 func (r *Replica) SetHead(head *Replica) {
-	r.Seen, r.receipts, r.resultBytes = head.Seen, head.receipts, head.resultBytes
+	r.Seen, r.dedups, r.resultBytes = head.Seen, head.dedups, head.resultBytes
 }
 
 // Len returns the number of keys, including expired ones that have not been deleted yet.
@@ -113,8 +113,8 @@ func (r *Replica) Items(yield func(Item) bool) {
 func (r *Replica) Apply(c Change) {
 	r.Seen[c.Writer] = c.N
 	r.table.set(c.Item)
-	if c.Lane != 0 {
-		r.setReceipt(c.Lane, c.Receipt)
+	if c.Session != 0 {
+		r.setDedup(c.Session, c.Dedup)
 	}
 }
 
@@ -142,38 +142,38 @@ func (r *Replica) Sample(random uint) (key string, rank uint64) {
 	return e.item.Key(), e.used
 }
 
-// Receipt returns the last receipt of a lane, or zero.
-func (r *Replica) Receipt(lane uint64) Receipt { return r.receipts[lane] }
+// Dedup returns the last deduplication record of a client session, or zero.
+func (r *Replica) Dedup(session uint64) Dedup { return r.dedups[session] }
 
-// Receipts returns the number of receipts.
-func (r *Replica) Receipts() int { return len(r.receipts) }
+// Dedups returns the number of deduplication records.
+func (r *Replica) Dedups() int { return len(r.dedups) }
 
-func (r *Replica) setReceipt(lane uint64, to Receipt) {
+func (r *Replica) setDedup(session uint64, to Dedup) {
 	if r.resultBytes > 0 || to.Result != "" {
-		r.resultBytes += int64(len(to.Result) - len(r.receipts[lane].Result))
+		r.resultBytes += int64(len(to.Result) - len(r.dedups[session].Result))
 	}
-	r.receipts[lane] = to
+	r.dedups[session] = to
 }
 
-// DropReceipts removes the receipts of the writes before a time.
-func (r *Replica) DropReceipts(before uint64) {
-	for lane, old := range r.receipts {
+// DropDedups removes the deduplication records of the writes before a time.
+func (r *Replica) DropDedups(before uint64) {
+	for session, old := range r.dedups {
 		if old.Written < before {
 			r.resultBytes -= int64(len(old.Result))
-			delete(r.receipts, lane)
+			delete(r.dedups, session)
 		}
 	}
 }
 
-// DropAnswers removes the answers from the receipts of the operations before a time. It keeps what a join needs of those receipts.
+// DropAnswers removes the answers from the deduplication records of the operations before a time. It keeps what a join needs of those deduplication records.
 func (r *Replica) DropAnswers(before uint64) {
 	if r.resultBytes == 0 {
 		return
 	}
-	for lane, old := range r.receipts {
+	for session, old := range r.dedups {
 		if _, answer := SplitResult(old.Result); answer != "" && old.Written < before {
 			old.Result = strings.Clone(strings.TrimSuffix(old.Result, answer))
-			r.setReceipt(lane, old)
+			r.setDedup(session, old)
 		}
 	}
 }

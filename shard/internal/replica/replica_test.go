@@ -12,18 +12,18 @@ import (
 	"testing"
 )
 
-// write is a change of a copy at a time. It is the first write of its lane, and an empty value deletes the key. A value
+// write is a change of a copy at a time. It is the first write of its client session, and an empty value deletes the key. A value
 // that begins with a space is appended by an operation.
 type write struct {
-	at, lane   uint64
-	key, value string
+	at, session uint64
+	key, value  string
 }
 
 // after returns a copy that has also got some changes of a writer.
 func (r *Replica) after(writer uint64, writes ...write) *Replica {
 	r = r.Clone()
 	for _, w := range writes {
-		c := Change{Receipt: Receipt{Dot: Dot{writer, r.Seen[writer] + 1}, Seq: 1, Written: w.at}, Item: ItemOf(w.key, ""), Lane: w.lane}
+		c := Change{Dedup: Dedup{Dot: Dot{writer, r.Seen[writer] + 1}, Seq: 1, Written: w.at}, Item: ItemOf(w.key, ""), Session: w.session}
 		if word, isOperation := strings.CutPrefix(w.value, " "); isOperation {
 			c.Result, w.value = ResultOf(r.Get(w.key), []byte(word)), r.values(w.key)+" "+word
 		}
@@ -203,7 +203,7 @@ func TestAFetchTransfersOnlyTheDifferences(t *testing.T) {
 func TestExportIsStable(t *testing.T) {
 	const one, five = "0000000000000001", "0000000000000005"
 	r := New()
-	r.Apply(Change{Receipt{Dot{1, 2}, 6, 7, ""}, NewItem("k", Version{Dot{1, 2}, 3, 4, ""}, []byte("v")), 5})
+	r.Apply(Change{Dedup{Dot{1, 2}, 6, 7, ""}, NewItem("k", Version{Dot{1, 2}, 3, 4, ""}, []byte("v")), 5})
 	stream, _ := io.ReadAll(r.Export(Query{}))
 	if got, want := hex.EncodeToString(stream), "00"+"010101"+one+"02"+five+one+"02060700"+"016b"+"0d"+one+"0203040176"; got != want {
 		t.Errorf("the stream is %s, want %s", got, want)

@@ -23,23 +23,23 @@ type Peer struct {
 	*link.Peer
 	ours   reunion // what greetings tell it
 	theirs reunion // what it has last told; guarded by the roster's mu
-	told   atomic.Pointer[place.Card]
-	wake   chan struct{} // signals that this member's card may have changed
+	told   atomic.Pointer[place.Status]
+	wake   chan struct{} // signals that this member's status may have changed
 }
 
 // reunion is a random number for a member's return after the sender of a greeting had doubted it, or else 0. A node drops its answers to
 // a member that it takes for dead. That member may have noticed nothing, and would wait for them until its requests time out.
 type reunion uint64
 
-// A greeting is answered with the cards of all reachable members, beginning with the receiver's own. Of two members that greet a
-// third, the later thus learns of the earlier. News of a card that stays in its phase needs no such answer.
+// A greeting is answered with the statuses of all reachable members, beginning with the receiver's own. Of two members that greet a
+// third, the later thus learns of the earlier. News of a status that stays in its phase needs no such answer.
 var (
-	greeting = link.Letter[reunion, []place.Card]{Name: "greet"}
-	news     = link.Letter[struct{}, struct{}]{Name: "news"}
+	greeting = link.RPC[reunion, []place.Status]{Name: "greet"}
+	news     = link.RPC[struct{}, struct{}]{Name: "news"}
 )
 
-// Told returns the last card of this member that the peer has got. It is zero before the first greeting.
-func (p *Peer) Told() place.Card { return *p.told.Load() }
+// Told returns the last status of this member that the peer has got. It is zero before the first greeting.
+func (p *Peer) Told() place.Status { return *p.told.Load() }
 
 // AllTold reports whether all peers know this member's phase.
 func (v *View) AllTold() bool {
@@ -52,9 +52,9 @@ func (v *View) AllTold() bool {
 }
 
 // newPeer begins to talk to a member. The caller holds mu.
-func (r *Roster) newPeer(c place.Card) *Peer {
+func (r *Roster) newPeer(c place.Status) *Peer {
 	p := &Peer{Peer: r.Endpoint.Add(c.ID, c.Run), wake: make(chan struct{}, 1)}
-	p.told.Store(new(place.Card))
+	p.told.Store(new(place.Status))
 	if r.doubted[c.ID] == c.Run {
 		p.ours = reunion(RandomID())
 	}
@@ -64,7 +64,7 @@ func (r *Roster) newPeer(c place.Card) *Peer {
 	return p
 }
 
-// keepTelling sends a peer this member's card whenever that changes.
+// keepTelling sends a peer this member's status whenever that changes.
 func (r *Roster) keepTelling(p *Peer) {
 	ctx := p.Context()
 	var pause pace.Backoff
@@ -81,7 +81,7 @@ func (r *Roster) keepTelling(p *Peer) {
 	}
 }
 
-// tell sends a peer this member's card if the peer lacks it, and reports whether the peer now has it.
+// tell sends a peer this member's status if the peer lacks it, and reports whether the peer now has it.
 func (r *Roster) tell(p *Peer) bool {
 	self, told := r.Self(), p.Told()
 	if self.Phase == place.Waiting || told.Revision == self.Revision {
@@ -94,30 +94,30 @@ func (r *Roster) tell(p *Peer) bool {
 		}
 		return err == nil
 	}
-	cards, err := greeting.Send(p.Context(), p.Peer, p.ours)
+	statuses, err := greeting.Send(p.Context(), p.Peer, p.ours)
 	if err != nil {
 		return false
 	}
-	r.Learn(cards...)
+	r.Learn(statuses...)
 	r.change(func() { p.told.Store(&self) })
 	return true
 }
 
 // AnswerGreetings makes the member known to those that ask.
 func (r *Roster) AnswerGreetings() {
-	news.Handle(r.Endpoint, func(context.Context, place.Card, struct{}) (struct{}, error) { return struct{}{}, nil })
-	greeting.Handle(r.Endpoint, func(_ context.Context, from place.Card, theirs reunion) ([]place.Card, error) {
+	news.Handle(r.Endpoint, func(context.Context, place.Status, struct{}) (struct{}, error) { return struct{}{}, nil })
+	greeting.Handle(r.Endpoint, func(_ context.Context, from place.Status, theirs reunion) ([]place.Status, error) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if p := r.peers[from.Run]; p != nil && theirs != 0 && theirs != p.theirs {
 			p.theirs = theirs
 			p.Reunite()
 		}
-		cards := []place.Card{r.self}
+		statuses := []place.Status{r.self}
 		for _, p := range r.peers {
-			cards = append(cards, r.cards[p.ID].Card)
+			statuses = append(statuses, r.statuses[p.ID].Status)
 		}
-		return cards, nil
+		return statuses, nil
 	})
 }
 
@@ -135,10 +135,10 @@ func (r *Roster) greetStranger(m hearsay.Member) {
 	var pause pace.Backoff
 	for listed := !m.Self; listed && m.State == member.Alive && r.ctx.Err() == nil; m, listed = r.node.LookupID(m.ID) {
 		ctx, cancel := context.WithTimeout(r.ctx, strangerTimeout)
-		cards, err := greeting.SendToStranger(ctx, r.Endpoint, m.ID, 0)
+		statuses, err := greeting.SendToStranger(ctx, r.Endpoint, m.ID, 0)
 		cancel()
 		if err == nil || link.IsAny(err, hearsay.ErrNoHandler, hearsay.ErrHandlerFailed, hearsay.ErrRefused) {
-			r.Learn(cards...)
+			r.Learn(statuses...)
 			return
 		}
 		pause.Wait(r.ctx, nil)

@@ -30,10 +30,10 @@ func (r *Roster) sift(v *View) {
 	if r.self.Phase > place.Waiting { // until then, the node may know only some of the holders
 		r.rival = v.Rival
 	}
-	v.drop(func(c place.Card) bool { return c.Agent != ofAgents })
+	v.drop(func(c place.Status) bool { return c.Agent != ofAgents })
 
-	isClosed := func(c place.Card) bool { return !c.Agent && !c.Exposed }
-	switch all := slices.AppendSeq(slices.Clone(v.Absent), maps.Values(v.Cards)); {
+	isClosed := func(c place.Status) bool { return !c.Agent && !c.Exposed }
+	switch all := slices.AppendSeq(slices.Clone(v.Absent), maps.Values(v.Statuses)); {
 	case len(all) == 0:
 		v.Access = sharding.Unheld
 	case ofAgents:
@@ -44,18 +44,18 @@ func (r *Roster) sift(v *View) {
 		v.Access = sharding.Exposed
 	}
 	if r.keepsToExposed && v.Access == sharding.Closed {
-		v.drop(func(place.Card) bool { return true })
+		v.drop(func(place.Status) bool { return true })
 	}
 }
 
-// firstHolder returns the card that precedes all others of a new view, and this member's own. The caller holds mu.
-func (r *Roster) firstHolder(v *View) (first place.Card, isHeld bool) {
-	consider := func(c place.Card) {
+// firstHolder returns the status that precedes all others of a new view, and this member's own. The caller holds mu.
+func (r *Roster) firstHolder(v *View) (first place.Status, isHeld bool) {
+	consider := func(c place.Status) {
 		if !isHeld || c.Precedes(first) {
 			first, isHeld = c, true
 		}
 	}
-	for _, c := range slices.AppendSeq(slices.Clone(v.Absent), maps.Values(v.Cards)) {
+	for _, c := range slices.AppendSeq(slices.Clone(v.Absent), maps.Values(v.Statuses)) {
 		consider(c)
 	}
 	if r.self.Phase > place.Waiting {
@@ -65,7 +65,7 @@ func (r *Roster) firstHolder(v *View) (first place.Card, isHeld bool) {
 }
 
 // drop removes some members from a view that is not in use yet.
-func (v *View) drop(is func(place.Card) bool) {
-	maps.DeleteFunc(v.Cards, func(_ uint64, c place.Card) bool { return is(c) })
+func (v *View) drop(is func(place.Status) bool) {
+	maps.DeleteFunc(v.Statuses, func(_ uint64, c place.Status) bool { return is(c) })
 	v.Absent = slices.DeleteFunc(v.Absent, is)
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 )
 
-// A member that stops with its copies rests: each member that sees it stop awaits it on its own card. When a member has waited long
+// A member that stops with its copies rests: each member that sees it stop awaits it on its own status. When a member has waited long
 // enough, it has its own shards copied to where they belong without the resting one, and only then ceases to await it. The owners
-// change when the last card has done so. They thus depend on no clock, and a new owner already has its shards.
+// change when the last status has done so. They thus depend on no clock, and a new owner already has its shards.
 
 // RestLimit is long enough for the restart of a host.
 const RestLimit = 5 * time.Minute
@@ -24,15 +24,15 @@ type rest struct {
 
 // Await makes this member keep the places of some others, as if it had seen them stop.
 func (r *Roster) Await(others []place.Resting) {
-	r.Amend(func(self *place.Card) bool {
+	r.Amend(func(self *place.Status) bool {
 		self.Awaits = slices.Concat(self.Awaits, others)
 		return len(others) > 0
 	})
 }
 
 // updateAwaits awaits the members that are stopping with their copies, and no longer those that serve again. It reports whether this
-// member's card has changed. The caller holds mu.
-func (r *Roster) updateAwaits(present map[uint64]place.Card) (changed bool) {
+// member's status has changed. The caller holds mu.
+func (r *Roster) updateAwaits(present map[uint64]place.Status) (changed bool) {
 	if r.self.Phase == place.Waiting || r.self.Phase >= place.Leaving {
 		return false
 	}
@@ -87,7 +87,7 @@ func (r *Roster) EndRest(id member.NodeID) {
 
 // Release ceases to await the members that are overdue in a layout, once this member's shards are where that layout puts them.
 func (r *Roster) Release(l *place.Layout) {
-	changed := r.Amend(func(self *place.Card) bool {
+	changed := r.Amend(func(self *place.Status) bool {
 		before := len(self.Awaits)
 		self.Awaits = slices.DeleteFunc(slices.Clone(self.Awaits), func(a place.Resting) bool { return slices.Contains(l.Overdue, a.ID) })
 		return len(self.Awaits) < before

@@ -1,6 +1,6 @@
 // Package roster knows the members of a map, and derives the layout from them.
 //
-// Each member describes itself on a card, which it publishes as metadata and also sends to the others directly (greet.go). The
+// Each member describes itself on a status, which it publishes as metadata and also sends to the others directly (greet.go). The
 // node's failure detector says which of them are reachable. A member that holds nothing stays in the phase Waiting, in which
 // nobody learns of it.
 package roster
@@ -25,18 +25,18 @@ import (
 
 // View is the members at one moment. It never changes.
 type View struct {
-	// Layout is replaced whenever a peer comes or goes. Its own cards may be older than those below.
+	// Layout is replaced whenever a peer comes or goes. Its own statuses may be older than those below.
 	*place.Layout
-	Self  place.Card
-	Cards map[uint64]place.Card // of the reachable members and this one, by run
-	Peers map[uint64]*Peer      // the other reachable members, by run
+	Self     place.Status
+	Statuses map[uint64]place.Status // of the reachable members and this one, by run
+	Peers    map[uint64]*Peer        // the other reachable members, by run
 	// Absent are the members that are suspected, or dead but possibly behind a partition.
-	Absent []place.Card
-	// Bereaved is set once some member has gone that may have had keys.
-	Bereaved bool
+	Absent []place.Status
+	// MayHaveHadKeys is set once some member has gone that may have had keys.
+	MayHaveHadKeys bool
 	// Rival is a holder of the other kind that precedes all of this member's kind, or nil; see kinds.go.
-	Rival *place.Card
-	// Access follows from the cards of the other members.
+	Rival *place.Status
+	// Access follows from the statuses of the other members.
 	Access sharding.Access
 }
 
@@ -50,27 +50,27 @@ type Roster struct {
 	holds      bool // otherwise another run on the same node may hold the map
 	view       atomic.Pointer[View]
 	onChange   func(*View)
-	publishing chan struct{} // a lock for the card in the metadata
+	publishing chan struct{} // a lock for the status in the metadata
 
 	keepsToExposed bool
 
-	mu       sync.Mutex
-	self     place.Card
-	cards    map[member.NodeID]heardCard
-	peers    map[uint64]*Peer
-	doubted  map[member.NodeID]uint64 // the runs that are not reachable
-	rests    map[member.NodeID]*rest
-	bereaved bool
-	rival    *place.Card // it stays once this member has made itself known
+	mu         sync.Mutex
+	self       place.Status
+	statuses   map[member.NodeID]heardStatus
+	peers      map[uint64]*Peer
+	doubted    map[member.NodeID]uint64 // the runs that are not reachable
+	rests      map[member.NodeID]*rest
+	formerKeys bool
+	rival      *place.Status // it stays once this member has made itself known
 }
 
-type heardCard struct {
-	place.Card
+type heardStatus struct {
+	place.Status
 	heard time.Time
 }
 
 const (
-	// unlistedPatience is how long a card counts although the node does not list its member yet. Gossip needs a few seconds at most.
+	// unlistedPatience is how long a status counts although the node does not list its member yet. Gossip needs a few seconds at most.
 	unlistedPatience = 15 * time.Second
 	// reviewInterval is how often the roster looks for the ends of waits, which no event marks.
 	reviewInterval = 5 * time.Second
@@ -82,18 +82,18 @@ func Topic(name string) string { return sharding.CardPrefix + name }
 // RandomID returns a number that is not 0.
 func RandomID() uint64 { return rand.Uint64() | 1 }
 
-// New returns the roster of a new run, which lasts until ctx ends. options has what the card announces, and is nil for
+// New returns the roster of a new run, which lasts until ctx ends. options has what the status announces, and is nil for
 // a member that holds nothing.
-func New(ctx context.Context, node *hearsay.Node, name string, shards, copies int, options *place.Card) *Roster {
+func New(ctx context.Context, node *hearsay.Node, name string, shards, copies int, options *place.Status) *Roster {
 	r := &Roster{
 		ctx: ctx, node: node, topic: Topic(name), publishing: make(chan struct{}, 1), onChange: func(*View) {},
-		cards: map[member.NodeID]heardCard{}, peers: map[uint64]*Peer{}, doubted: map[member.NodeID]uint64{}, rests: map[member.NodeID]*rest{},
+		statuses: map[member.NodeID]heardStatus{}, peers: map[uint64]*Peer{}, doubted: map[member.NodeID]uint64{}, rests: map[member.NodeID]*rest{},
 	}
-	var self place.Card
+	var self place.Status
 	if r.holds = options != nil; r.holds {
 		self = *options
 	}
-	var last place.Card // of the previous run, if there was one
+	var last place.Status // of the previous run, if there was one
 	if text, found := node.Meta().Get(r.topic); found {
 		_ = json.Unmarshal(text, &last) // anything else is overwritten
 	}
@@ -124,7 +124,7 @@ func (r *Roster) Follow(onChange func(*View), ended func()) {
 			case e.Kind == hearsay.Left && e.Member.Self:
 				return
 			case e.Kind == hearsay.MetaSet && e.Key == r.topic:
-				if c, isCard := cardIn(e.Value, e.Member.ID); isCard {
+				if c, isStatus := statusIn(e.Value, e.Member.ID); isStatus {
 					r.Learn(c)
 				}
 			case e.Kind == hearsay.Resync:
@@ -140,23 +140,23 @@ func (r *Roster) Follow(onChange func(*View), ended func()) {
 // View returns the present view. It takes no lock.
 func (r *Roster) View() *View { return r.view.Load() }
 
-// Self returns this member's card.
-func (r *Roster) Self() place.Card { return r.View().Self }
+// Self returns this member's status.
+func (r *Roster) Self() place.Status { return r.View().Self }
 
-// CardOf returns the last card of a member, even if that is not reachable.
-func (r *Roster) CardOf(id member.NodeID) (place.Card, bool) {
+// StatusOf returns the last status of a member, even if that is not reachable.
+func (r *Roster) StatusOf(id member.NodeID) (place.Status, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c, known := r.cards[id]
-	return c.Card, known
+	c, known := r.statuses[id]
+	return c.Status, known
 }
 
-// AllCards returns the last cards of all other members.
-func (r *Roster) AllCards() (all []place.Card) {
+// AllStatuses returns the last statuses of all other members.
+func (r *Roster) AllStatuses() (all []place.Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, c := range r.cards {
-		all = append(all, c.Card)
+	for _, c := range r.statuses {
+		all = append(all, c.Status)
 	}
 	return all
 }
@@ -169,8 +169,8 @@ func (r *Roster) change(f func()) {
 	r.refresh()
 }
 
-// Amend changes this member's card if f returns true. The peers get the new card with the next greeting.
-func (r *Roster) Amend(f func(*place.Card) bool) (changed bool) {
+// Amend changes this member's status if f returns true. The peers get the new status with the next greeting.
+func (r *Roster) Amend(f func(*place.Status) bool) (changed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if changed = f(&r.self); changed {
@@ -180,47 +180,47 @@ func (r *Roster) Amend(f func(*place.Card) bool) (changed bool) {
 	return changed
 }
 
-// Publish puts this member's card into the node's metadata.
+// Publish puts this member's status into the node's metadata.
 func (r *Roster) Publish() {
-	r.publishing <- struct{}{} // so that an older card cannot overwrite a newer one
+	r.publishing <- struct{}{} // so that an older status cannot overwrite a newer one
 	defer func() { <-r.publishing }()
 	self := r.Self()
 	if self.Phase == place.Waiting || (r.ctx.Err() != nil && self.Phase != place.Gone) { // the key may belong to a later run
 		return
 	}
-	text, _ := json.Marshal(self) // a card always encodes
+	text, _ := json.Marshal(self) // a status always encodes
 	err := r.node.SetMeta(context.Background(), r.topic, text)
 	if err != nil && !link.IsAny(err, hearsay.ErrClosed, hearsay.ErrLeft) {
 		r.node.Logger().Error("cannot publish the map in the node's metadata", "key", r.topic, "err", err)
 	}
 }
 
-// ReadMetadata learns the cards of all members that the node lists.
+// ReadMetadata learns the statuses of all members that the node lists.
 func (r *Roster) ReadMetadata() {
-	var cards []place.Card
+	var statuses []place.Status
 	for _, m := range r.node.Members() {
-		if c, isCard := cardIn(r.node.LastMetaOf(m.ID)[r.topic], m.ID); isCard {
-			cards = append(cards, c)
+		if c, isStatus := statusIn(r.node.LastMetaOf(m.ID)[r.topic], m.ID); isStatus {
+			statuses = append(statuses, c)
 		}
 	}
-	r.Learn(cards...)
+	r.Learn(statuses...)
 }
 
-// cardIn reads the card in a member's metadata. A card speaks only for its own member, whoever has written it.
-func cardIn(text []byte, of member.NodeID) (c place.Card, isCard bool) {
+// statusIn reads the status in a member's metadata. A status speaks only for its own member, whoever has written it.
+func statusIn(text []byte, of member.NodeID) (c place.Status, isStatus bool) {
 	err := json.Unmarshal(text, &c)
 	return c, err == nil && c.ID == of
 }
 
-// Learn adds cards, unless the roster has newer ones.
-func (r *Roster) Learn(cards ...place.Card) {
+// Learn adds statuses, unless the roster has newer ones.
+func (r *Roster) Learn(statuses ...place.Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	isNews := false
-	for _, c := range cards {
+	for _, c := range statuses {
 		isOwn := c.ID == r.self.ID && r.holds
-		if !isOwn && c.Phase != place.Waiting && c.Compare(r.cards[c.ID].Card) > 0 {
-			r.cards[c.ID], isNews = heardCard{c, time.Now()}, true
+		if !isOwn && c.Phase != place.Waiting && c.Compare(r.statuses[c.ID].Status) > 0 {
+			r.statuses[c.ID], isNews = heardStatus{c, time.Now()}, true
 		}
 	}
 	if isNews {
@@ -231,9 +231,9 @@ func (r *Roster) Learn(cards ...place.Card) {
 // NoteClosed implements [link.Roster].
 func (r *Roster) NoteClosed(p *link.Peer) {
 	r.change(func() {
-		if c := r.cards[p.ID]; c.Run == p.Run {
+		if c := r.statuses[p.ID]; c.Run == p.Run {
 			c.Phase = place.Gone
-			r.cards[p.ID] = c
+			r.statuses[p.ID] = c
 		}
 	})
 }
@@ -248,7 +248,7 @@ const (
 	forgotten
 )
 
-func (r *Roster) presenceOf(c heardCard) presence {
+func (r *Roster) presenceOf(c heardStatus) presence {
 	m, listed := r.node.LookupID(c.ID)
 	unlisted := !listed || m.Epoch < c.Epoch
 	switch {
@@ -264,36 +264,36 @@ func (r *Roster) presenceOf(c heardCard) presence {
 	return dropped
 }
 
-// refresh derives the view from the cards and the node's member list. The caller holds mu.
+// refresh derives the view from the statuses and the node's member list. The caller holds mu.
 func (r *Roster) refresh() {
-	v := &View{Layout: r.View().Layout, Cards: map[uint64]place.Card{}}
-	for id, c := range r.cards {
+	v := &View{Layout: r.View().Layout, Statuses: map[uint64]place.Status{}}
+	for id, c := range r.statuses {
 		switch r.presenceOf(c) {
 		case reachable:
-			v.Cards[c.Run] = c.Card
+			v.Statuses[c.Run] = c.Status
 		case absent:
-			v.Absent = append(v.Absent, c.Card)
+			v.Absent = append(v.Absent, c.Status)
 			r.doubted[id] = c.Run
 		case forgotten:
-			delete(r.cards, id)
+			delete(r.statuses, id)
 			delete(r.doubted, id)
 		case dropped:
 			r.doubted[id] = c.Run
-			r.bereaved = r.bereaved || (c.Agent == r.self.Agent && place.Between(place.Copying, place.Leaving)(c.Phase))
+			r.formerKeys = r.formerKeys || (c.Agent == r.self.Agent && place.Between(place.Copying, place.Leaving)(c.Phase))
 		}
 	}
 	r.sift(v)
-	havePeersChanged := r.updatePeers(v.Cards)
+	havePeersChanged := r.updatePeers(v.Statuses)
 	epoch := r.node.Self().Epoch // it rises if the node has had to outrank an earlier run
-	if r.updateAwaits(v.Cards) || epoch != r.self.Epoch {
+	if r.updateAwaits(v.Statuses) || epoch != r.self.Epoch {
 		r.self.Epoch = epoch
 		r.self.Revision++
 		go r.Publish()
 	}
-	v.Cards[r.self.Run] = r.self
-	v.Self, v.Peers, v.Bereaved = r.self, maps.Clone(r.peers), r.bereaved
+	v.Statuses[r.self.Run] = r.self
+	v.Self, v.Peers, v.MayHaveHadKeys = r.self, maps.Clone(r.peers), r.formerKeys
 
-	members := place.Members{Cards: v.Cards, Missing: len(v.Absent), Overdue: r.overdue()}
+	members := place.Members{Statuses: v.Statuses, Missing: len(v.Absent), Overdue: r.overdue()}
 	if havePeersChanged || !v.IsFor(members) {
 		v.Layout = v.With(members)
 		r.updateRests(v.Resting)
@@ -305,13 +305,13 @@ func (r *Roster) refresh() {
 	}
 }
 
-// updatePeers makes the peers those of some cards, and reports whether any has come or gone. The caller holds mu.
-func (r *Roster) updatePeers(present map[uint64]place.Card) (changed bool) {
+// updatePeers makes the peers those of some statuses, and reports whether any has come or gone. The caller holds mu.
+func (r *Roster) updatePeers(present map[uint64]place.Status) (changed bool) {
 	for run, p := range r.peers {
 		if _, stays := present[run]; !stays {
 			p.Drop()
 			delete(r.peers, run)
-			r.bereaved, changed = true, true
+			r.formerKeys, changed = true, true
 		}
 	}
 	for run, c := range present {

@@ -49,7 +49,7 @@ func story() ([]snapshot.Record, *replica.Replica) {
 	change(r, "old", "")
 	change(r, "a", large)
 	change(r, "b", large)
-	r.Apply(replica.Change{Receipt: replica.Receipt{Dot: replica.Dot{Writer: 2, N: 1}, Result: large}, Lane: 4, Item: replica.ItemOf("none", "")})
+	r.Apply(replica.Change{Dedup: replica.Dedup{Dot: replica.Dot{Writer: 2, N: 1}, Result: large}, Session: 4, Item: replica.ItemOf("none", "")})
 	amended := r.Clone()
 	return encoded(
 		entry{seq: 1, change: first},
@@ -66,8 +66,8 @@ func wantCopy(t *testing.T, when string, got Shard, want *replica.Replica) {
 	if got, want := describe(got), describe(Shard{Copy: want, Note: complete}); got != want {
 		t.Errorf("%s, the shard is %s, want %s", when, got, want)
 	}
-	if got.Copy.Receipt(4) != want.Receipt(4) {
-		t.Errorf("%s, the shard lacks a receipt", when)
+	if got.Copy.Dedup(4) != want.Dedup(4) {
+		t.Errorf("%s, the shard lacks a deduplication record", when)
 	}
 }
 

@@ -11,12 +11,12 @@
 //
 //	type  payload
 //	1     header: a [Header] as JSON. It is written twice, and the last one counts.
-//	2     change: shard, seq, writer ID, lane ID, number, the receipt's seq, time, item, result
+//	2     change: shard, seq, writer ID, client session ID, number, the deduplication record's seq, time, item, result
 //	3     note:   shard, seq, flags (1 complete, 2 damaged), count, and that many IDs of holders
 //	4     items:  shard, seq, part, 1 if the state is whole and 0 if it amends the one before, items
 //	5     head:   shard, seq, part, whole, note, and a text. One more byte says that the text goes on in the next part.
 //
-// An item is a key and a record, as two texts. The text of a head has the vector and the receipts, as package replica exports them.
+// An item is a key and a record, as two texts. The text of a head has the vector and the deduplication records, as package replica exports them.
 // The entries of each shard are numbered by seq, so a reader skips those that it has, and notices a gap. A state consists of
 // parts of type 4 and 5 with one seq.
 package store

@@ -56,7 +56,7 @@ func start(t *testing.T, dir string) (*owner, *Loaded) {
 }
 
 func change(r *replica.Replica, key, value string) replica.Change {
-	c := replica.Change{Receipt: replica.Receipt{Dot: replica.Dot{Writer: 1, N: r.Seen[1] + 1}, Seq: 1, Written: 5, Result: "="}, Lane: 3, Item: replica.ItemOf(key, "")}
+	c := replica.Change{Dedup: replica.Dedup{Dot: replica.Dot{Writer: 1, N: r.Seen[1] + 1}, Seq: 1, Written: 5, Result: "="}, Session: 3, Item: replica.ItemOf(key, "")}
 	if value != "" {
 		c.Item = replica.NewItem(key, replica.Version{Dot: c.Dot, Written: 5, Expires: 6}, []byte(value))
 	}
@@ -83,7 +83,7 @@ func describe(s Shard) string {
 		values = append(values, fmt.Sprintf("%s=%.8s/%d", item.Key(), v.Value, v.Expires))
 	}
 	slices.Sort(values)
-	return fmt.Sprint(values, s.Copy.Seen, s.Copy.Receipt(3).Result, s.Note)
+	return fmt.Sprint(values, s.Copy.Seen, s.Copy.Dedup(3).Result, s.Note)
 }
 
 // The sample has each type of record.

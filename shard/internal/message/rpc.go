@@ -17,10 +17,10 @@ type Claim struct {
 
 // Promises answer claims, in their order.
 type Promises struct {
-	Shards   []Promise
-	Bereaved bool         // the member knows that the map may have had keys
-	Disk     uint64       `json:",omitzero"`
-	Holders  holders.List `json:",omitempty"`
+	Shards         []Promise
+	MayHaveHadKeys bool         `json:"Bereaved"` // so a shard without a copy counts as lost, and not as new
+	Disk           uint64       `json:",omitzero"`
+	Holders        holders.List `json:",omitempty"`
 }
 
 // Promise answers one claim. If the claim is refused, only Term is set.
@@ -29,7 +29,7 @@ type Promise struct {
 	Term     Term           `json:",omitzero"` // the promised term, if it is later than that of the claim
 	Seen     replica.Vector `json:",omitempty"`
 	Complete bool           `json:",omitzero"`
-	Pen      replica.Dot    `json:",omitzero"`
+	Writer   replica.Dot    `json:"Pen,omitzero"` // the last dot of a writer that the claimant may continue
 	// Saved is set for a copy that was complete in an earlier run. Next is that of a [holders.Copy].
 	Saved bool     `json:",omitzero"`
 	Next  []uint64 `json:",omitempty"`

@@ -3,8 +3,8 @@ package place
 import "testing"
 
 func TestALaterMemberNeverPrecedesOneThatServes(t *testing.T) {
-	serving := Card{Phase: Serving, Since: 100, Run: 9}
-	for what, later := range map[string]Card{
+	serving := Status{Phase: Serving, Since: 100, Run: 9}
+	for what, later := range map[string]Status{
 		"greets, with a slow clock":    {Phase: Greeting, Since: 1},
 		"leaves after that":            {Phase: Leaving, Since: 1},
 		"has begun behind a partition": {Phase: Serving, Since: 101},

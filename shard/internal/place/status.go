@@ -39,8 +39,8 @@ const (
 // Protocol is the version of the messages between members.
 const Protocol = 1
 
-// Card is what a member says about its run, which lasts from Open to Close. It travels as JSON.
-type Card struct {
+// Status is the member status: what a member says about its run, which lasts from Open to Close. It travels as JSON.
+type Status struct {
 	ID       member.NodeID
 	Epoch    uint64 // of the node
 	Opening  uint64 // counts the runs within the epoch
@@ -48,16 +48,16 @@ type Card struct {
 	Zone     string
 	Phase    Phase
 	Full     bool
-	Revision uint64 // counts the changes of the card
+	Revision uint64 // counts the changes of the status
 
 	Protocol int    `json:",omitzero"`
 	MaxBytes int64  `json:",omitzero"`
 	Cache    bool   `json:",omitzero"`
 	Disk     uint64 `json:",omitzero"` // identifies the member's files; 0 if it has none
 	Health   Health `json:",omitzero"`
-	// Unaware is set while the disk does not work, and has copies but names no other holder. After a crash, the member would
+	// NamesNoPeer is set while the disk does not work, and has copies but names no other holder. After a crash, the member would
 	// serve them without the writes that others have acknowledged since.
-	Unaware bool `json:",omitzero"`
+	NamesNoPeer bool `json:"Unaware,omitzero"`
 	// Keeps is set by a member that stops, and leaves its copies on its disk.
 	Keeps bool `json:",omitzero"`
 	// Awaits are the members that have stopped with their copies, and whose places this member keeps free.
@@ -79,15 +79,15 @@ type Resting struct {
 	Zone string `json:",omitzero"`
 }
 
-// Compare orders the cards of one member by their age.
-func (c Card) Compare(other Card) int {
+// Compare orders the statuses of one member by their age.
+func (c Status) Compare(other Status) int {
 	return cmp.Or(cmp.Compare(c.Epoch, other.Epoch), cmp.Compare(c.Opening, other.Opening),
 		cmp.Compare(c.Phase, other.Phase), cmp.Compare(c.Revision, other.Revision))
 }
 
 // Precedes reports whether a member had the map before another. Clocks decide only if both or neither take data. A member that is
 // leaving may never have got that far.
-func (c Card) Precedes(other Card) bool {
+func (c Status) Precedes(other Status) bool {
 	takesData := Between(Copying, Draining)
 	if takesData(c.Phase) != takesData(other.Phase) {
 		return takesData(c.Phase)
@@ -96,4 +96,4 @@ func (c Card) Precedes(other Card) bool {
 }
 
 // Holder returns the number by which a copy on a disk refers to the member. That of a member without a disk ends with its run.
-func (c Card) Holder() uint64 { return cmp.Or(c.Disk, c.Run) }
+func (c Status) Holder() uint64 { return cmp.Or(c.Disk, c.Run) }

@@ -14,13 +14,13 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
 )
 
-// withPeer runs a test on a serving member that has one shard and one peer. The test answers the letters at the peer's endpoint.
+// withPeer runs a test on a serving member that has one shard and one peer. The test answers the RPCs at the peer's endpoint.
 func withPeer(t *testing.T, test func(t *testing.T, s *shard, p *peer, far *link.Endpoint)) {
 	withIdleHost(t, 2, func(t *testing.T, c *hearsaytest.Cluster, h *Host) {
-		far := roster.New(t.Context(), c.Node(1), "m", 1, 3, &place.Card{})
-		card := far.Self()
-		p := newPeer(h, &roster.Peer{Peer: h.roster.Endpoint.Add(card.ID, card.Run)})
-		p.card.Store(&card)
+		far := roster.New(t.Context(), c.Node(1), "m", 1, 3, &place.Status{})
+		status := far.Self()
+		p := newPeer(h, &roster.Peer{Peer: h.roster.Endpoint.Add(status.ID, status.Run)})
+		p.status.Store(&status)
 		s := h.shards[0]
 		s.view.Self.Phase, s.view.peers = place.Serving, map[uint64]*peer{p.Run: p}
 		test(t, s, p, far.Endpoint)
@@ -36,7 +36,7 @@ func TestAdviceIsIgnoredIfTheTermOrTheLayoutHasChangedSinceTheReport(t *testing.
 		withPeer(t, func(t *testing.T, s *shard, p *peer, far *link.Endpoint) {
 			s.view.Homes[0][0].Run = p.Run
 			put(s.copy, "k")
-			reportLetter.Handle(far, func(context.Context, place.Card, message.Report) ([]message.Advice, error) {
+			reportRPC.Handle(far, func(context.Context, place.Status, message.Report) ([]message.Advice, error) {
 				s.locked(func() { meanwhile(s) })
 				return []message.Advice{message.Discard}, nil
 			})
@@ -51,18 +51,18 @@ func TestAdviceIsIgnoredIfTheTermOrTheLayoutHasChangedSinceTheReport(t *testing.
 func TestAClaimantHeedsWhatOnlyItsPeerKnowsOfTheMap(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer message.Promises
-		card   place.Card
+		status place.Status
 		want   verdict
 	}{
 		"nothing":                   {want: whole},
 		"an absent holder":          {answer: message.Promises{Holders: holders.List{{Disk: 3}}}, want: incomplete},
-		"a loss":                    {answer: message.Promises{Bereaved: true}, want: partial},
-		"that it may lack members":  {card: place.Card{Unsure: true}, want: incomplete},
+		"a loss":                    {answer: message.Promises{MayHaveHadKeys: true}, want: partial},
+		"that it may lack members":  {status: place.Status{Unsure: true}, want: incomplete},
 		"a holder that has replied": {answer: message.Promises{Disk: 3, Holders: holders.List{{Disk: 3}}}, want: whole},
 	} {
 		withPeer(t, func(t *testing.T, s *shard, p *peer, far *link.Endpoint) {
-			s.view.Cards, c.answer.Shards = map[uint64]place.Card{p.Run: c.card}, []message.Promise{{Granted: true}}
-			claimLetter.Handle(far, func(context.Context, place.Card, []message.Claim) (message.Promises, error) { return c.answer, nil })
+			s.view.Statuses, c.answer.Shards = map[uint64]place.Status{p.Run: c.status}, []message.Promise{{Granted: true}}
+			claimRPC.Handle(far, func(context.Context, place.Status, []message.Claim) (message.Promises, error) { return c.answer, nil })
 			r := s.host.beginRound(s.view)
 			if r.ask(); !r.finish() {
 				t.Fatalf("the peer knows of %s, and the claim has failed", name)
@@ -83,11 +83,11 @@ func TestAFailedFetchLeavesTheCopyAsItWas(t *testing.T) {
 	for name, succeeds := range map[string]func(*shard, *peer, *link.Endpoint) bool{
 		"a follower": func(s *shard, p *peer, _ *link.Endpoint) bool {
 			offer := message.Offer{Term: message.Term{N: 1, Run: p.Run}, Seen: more, Complete: true}
-			_, err := s.host.onCopy(s.host.ctx, *p.card.Load(), offer)
+			_, err := s.host.onCopy(s.host.ctx, *p.status.Load(), offer)
 			return err == nil
 		},
 		"a claimant": func(s *shard, _ *peer, far *link.Endpoint) bool {
-			claimLetter.Handle(far, func(context.Context, place.Card, []message.Claim) (message.Promises, error) {
+			claimRPC.Handle(far, func(context.Context, place.Status, []message.Claim) (message.Promises, error) {
 				return message.Promises{Shards: []message.Promise{{Granted: true, Complete: true, Seen: more}}}, nil
 			})
 			r := s.host.beginRound(s.view)

@@ -19,22 +19,22 @@ const RequestTimeout = time.Minute
 // errRunOver answers a request for a run that has ended. Members recognize it by its text.
 var errRunOver = errors.New("the map was closed")
 
-// Letter is a kind of request whose body and answer are JSON.
-type Letter[In, Out any] struct {
+// RPC is a kind of request whose body and answer are JSON.
+type RPC[In, Out any] struct {
 	Name    string
-	Limit   int           // of the letters that a member answers at once; 0 means that of package typed
+	Limit   int           // of the RPCs that a member answers at once; 0 means that of package typed
 	Timeout time.Duration // 0 means RequestTimeout
 }
 
-// envelope has the sender's card, so that the receiver judges a letter by the same facts.
+// envelope has the sender's status, so that the receiver judges an RPC by the same facts.
 type envelope[T any] struct {
 	To   uint64 // 0 for a member whose run is unknown
-	From place.Card
+	From place.Status
 	Body T
 }
 
-// Handle answers the letters of this kind.
-func (l Letter[In, Out]) Handle(e *Endpoint, f func(ctx context.Context, from place.Card, body In) (Out, error)) {
+// Handle answers the RPCs of this kind.
+func (l RPC[In, Out]) Handle(e *Endpoint, f func(ctx context.Context, from place.Status, body In) (Out, error)) {
 	e.handle(l.Name, l.Limit, func(ctx context.Context, payload []byte) ([]byte, error) {
 		from, body, err := open[In](e, payload)
 		if err != nil {
@@ -48,25 +48,25 @@ func (l Letter[In, Out]) Handle(e *Endpoint, f func(ctx context.Context, from pl
 	})
 }
 
-func open[T any](e *Endpoint, payload []byte) (from place.Card, body T, err error) {
-	var letter envelope[T]
-	if err := json.Unmarshal(payload, &letter); err != nil {
+func open[T any](e *Endpoint, payload []byte) (from place.Status, body T, err error) {
+	var rpc envelope[T]
+	if err := json.Unmarshal(payload, &rpc); err != nil {
 		return from, body, err
 	}
-	if !e.isRun(letter.To) {
+	if !e.isRun(rpc.To) {
 		return from, body, errRunOver
 	}
-	e.roster.Learn(letter.From)
-	return letter.From, letter.Body, nil
+	e.roster.Learn(rpc.From)
+	return rpc.From, rpc.Body, nil
 }
 
 func enclose[T any](e *Endpoint, to uint64, body T) []byte {
-	payload, _ := json.Marshal(envelope[T]{to, e.roster.Self(), body}) // all letters encode
+	payload, _ := json.Marshal(envelope[T]{to, e.roster.Self(), body}) // all RPCs encode
 	return payload
 }
 
-// Send sends a letter to a peer, and returns the answer.
-func (l Letter[In, Out]) Send(ctx context.Context, p *Peer, body In) (answer Out, err error) {
+// Send sends an RPC to a peer, and returns the answer.
+func (l RPC[In, Out]) Send(ctx context.Context, p *Peer, body In) (answer Out, err error) {
 	timeout := l.Timeout
 	if timeout == 0 {
 		timeout = RequestTimeout
@@ -78,8 +78,8 @@ func (l Letter[In, Out]) Send(ctx context.Context, p *Peer, body In) (answer Out
 	return answer, err
 }
 
-// SendToStranger sends a letter to a member of the cluster that may not have the map open.
-func (l Letter[In, Out]) SendToStranger(ctx context.Context, e *Endpoint, to member.NodeID, body In) (answer Out, err error) {
+// SendToStranger sends an RPC to a member of the cluster that may not have the map open.
+func (l RPC[In, Out]) SendToStranger(ctx context.Context, e *Endpoint, to member.NodeID, body In) (answer Out, err error) {
 	text, err := e.method(l.Name, 0).Call(ctx, e.node, to, enclose(e, 0, body))
 	if err == nil {
 		err = json.Unmarshal(text, &answer)

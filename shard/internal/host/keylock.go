@@ -11,29 +11,29 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
-// gate holds back the writers of one key, while a member has its turn or an operation runs. They pass in the order of their arrival.
-type gate struct {
+// keyLock holds back the writers of one key, while a member updates it or an operation runs. They pass in the order of their arrival.
+type keyLock struct {
 	queue []parked
 	bytes int         // of the queue
-	turn  uint64      // the token of the turn; 0 for an operation
-	timer *time.Timer // ends the turn
+	token uint64      // of the member that holds the lock; 0 for an operation
+	timer *time.Timer // takes the lock from that member
 }
 
-// queueMax and queueBytes bound the calls at one gate. Further callers try again later.
+// queueMax and queueBytes bound the calls at one key lock. Further callers try again later.
 const queueMax, queueBytes = 1 << 14, 16 << 20
 
-func (g *gate) stopTimer() {
+func (g *keyLock) stopTimer() {
 	if g.timer != nil {
 		g.timer.Stop()
 	}
 }
 
-// holdBack has a call wait if its key has a gate, and reports whether it has.
+// holdBack has a call wait if its key is locked, and reports whether it has.
 func (l *lead) holdBack(c parked) bool {
-	g := l.gates[c.Key]
-	needsKey := c.Op == message.Turn || (c.Op.Writes() && c.Op != message.Withdraw)
+	g := l.locks[c.Key]
+	needsKey := c.Op == message.Lock || (c.Op.Writes() && c.Op != message.Withdraw)
 	switch {
-	case g == nil, !needsKey, c.Token != 0 && c.Token == g.turn:
+	case g == nil, !needsKey, c.Token != 0 && c.Token == g.token:
 		return false
 	case len(g.queue) < queueMax && g.bytes < queueBytes:
 		if c.Patience > 0 && c.deadline.IsZero() {
@@ -46,17 +46,17 @@ func (l *lead) holdBack(c parked) bool {
 	return true
 }
 
-func (l *lead) shut(key string, g *gate) {
-	if l.gates == nil {
-		l.gates = map[string]*gate{}
+func (l *lead) lockKey(key string, g *keyLock) {
+	if l.locks == nil {
+		l.locks = map[string]*keyLock{}
 	}
-	l.gates[key] = g
+	l.locks[key] = g
 }
 
-// open removes a gate, and executes the calls that have waited, until one of them shuts the next.
-func (l *lead) open(key string, g *gate) {
+// unlockKey releases a lock, and executes the calls that have waited, until one of them locks the key again.
+func (l *lead) unlockKey(key string, g *keyLock) {
 	g.stopTimer()
-	delete(l.gates, key)
+	delete(l.locks, key)
 	for i, c := range g.queue {
 		g.bytes -= c.Size()
 		if !c.deadline.IsZero() && time.Now().After(c.deadline) { // running it would only delay those who still wait
@@ -64,7 +64,7 @@ func (l *lead) open(key string, g *gate) {
 			continue
 		}
 		l.serve(c) // the lead may have ended with the call before
-		if next := l.gates[key]; next != nil && l.lead == l {
+		if next := l.locks[key]; next != nil && l.lead == l {
 			next.queue, next.bytes = g.queue[i+1:], g.bytes
 			clear(g.queue[:i+1])
 			return
@@ -72,32 +72,32 @@ func (l *lead) open(key string, g *gate) {
 	}
 }
 
-// beginTurn gives a member the key's record, and keeps other writers out until it has made its swap. The record need not be secure,
+// grantLock gives a member the key's record, and keeps other writers out until it has made its swap. The record need not be secure,
 // since only a swap or a check confirms it to a caller.
-func (l *lead) beginTurn(c parked, found replica.Record) {
-	if l.gates[c.Key] == nil { // otherwise this is a retry
-		key, g := c.Key, &gate{turn: c.Token}
-		g.timer = time.AfterFunc(message.TurnLimit, func() {
+func (l *lead) grantLock(c parked, found replica.Record) {
+	if l.locks[c.Key] == nil { // otherwise this is a retry
+		key, g := c.Key, &keyLock{token: c.Token}
+		g.timer = time.AfterFunc(message.LockLimit, func() {
 			l.locked(func() {
-				if l.lead == l && l.gates[key] == g {
-					l.open(key, g)
+				if l.lead == l && l.locks[key] == g {
+					l.unlockKey(key, g)
 				}
 			})
 		})
-		l.shut(key, g)
+		l.lockKey(key, g)
 	}
 	r, reply := l.host.describe(c, found)
 	r.Dot = replica.Dot{}
 	reply(r)
 }
 
-// endTurn ends the turn of a call that has been answered, if it has one.
-func (l *lead) endTurn(c parked) {
+// releaseLock releases the lock of a call that has been answered, if it holds one.
+func (l *lead) releaseLock(c parked) {
 	if c.Token == 0 || l.lead != l {
 		return
 	}
-	if g := l.gates[c.Key]; g != nil && g.turn == c.Token {
-		l.open(c.Key, g)
+	if g := l.locks[c.Key]; g != nil && g.token == c.Token {
+		l.unlockKey(c.Key, g)
 	}
 }
 
@@ -107,12 +107,12 @@ type Operation func(e message.Entry, argument []byte, expiry message.Expiry) (_ 
 // Register makes this member run an operation under a name, in place of any earlier one.
 func (h *Host) Register(name string, op Operation) { h.operations.Store(name, op) }
 
-func responseOf(receiptResult string) message.Response {
-	_, answer := replica.SplitResult(receiptResult)
+func responseOf(dedupResult string) message.Response {
+	_, answer := replica.SplitResult(dedupResult)
 	return message.Response{Value: answer}
 }
 
-// runOperation runs the operation of a call in a goroutine of its own, behind a gate.
+// runOperation runs the operation of a call in a goroutine of its own, under the key's lock.
 func (l *lead) runOperation(c parked, old replica.Record) {
 	op, has := l.host.operations.Load(c.Name)
 	if !has {
@@ -120,8 +120,8 @@ func (l *lead) runOperation(c parked, old replica.Record) {
 		return
 	}
 	c = c.keep()
-	g := new(gate)
-	l.shut(c.Key, g)
+	g := new(keyLock)
+	l.lockKey(c.Key, g)
 	go func() {
 		edit, result, failure := message.Edit{}, "", message.Response{Status: message.Failed, Value: "the operation has ended its goroutine"}
 		defer l.host.evict()
@@ -130,7 +130,7 @@ func (l *lead) runOperation(c parked, old replica.Record) {
 	}()
 }
 
-// evaluate runs an operation. It returns an edit and the result for the receipt, or else a response whose status is not OK.
+// evaluate runs an operation. It returns an edit and the result for the deduplication record, or else a response whose status is not OK.
 func (h *Host) evaluate(op Operation, c parked, old replica.Record) (edit message.Edit, _ string, failure message.Response) {
 	entry, err := h.resolve(c.Key, old)
 	if err != nil {
@@ -150,7 +150,7 @@ func (h *Host) evaluate(op Operation, c parked, old replica.Record) (edit messag
 	return edit, replica.ResultOf(old, result), failure
 }
 
-func (l *lead) finishOperation(c parked, g *gate, old replica.Record, edit message.Edit, result string, failure message.Response) {
+func (l *lead) finishOperation(c parked, g *keyLock, old replica.Record, edit message.Edit, result string, failure message.Response) {
 	if l.lead != l {
 		c.refuse(message.Moved, "")
 		return
@@ -167,6 +167,6 @@ func (l *lead) finishOperation(c parked, g *gate, old replica.Record, edit messa
 		l.write(c, old, edit, result, message.Now())
 	}
 	if l.lead == l {
-		l.open(c.Key, g)
+		l.unlockKey(c.Key, g)
 	}
 }
