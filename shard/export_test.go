@@ -8,6 +8,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/host"
 )
 
+func init() { onViolation = func(bug error) { panic(bug) } }
+
 // WithShards returns options for a map with few shards, which makes a test cheap and lets its keys meet in a shard.
 func WithShards[V any](opts Options[V], shards int) Options[V] {
 	opts.shards = shards

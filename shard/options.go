@@ -139,11 +139,14 @@ func (o Options[V]) validate(name string, holds bool) error {
 	return errors.Join(errs...)
 }
 
+// onViolation gets the error if an invariant of a map does not hold. The map then closes anyway, so only tests set it.
+var onViolation func(error)
+
 func (o Options[V]) config(name string, values coder[V]) host.Config {
 	cfg := host.Config{
 		Name: name, Shards: cmp.Or(o.shards, shardsDefault), Copies: cmp.Or(o.Copies, copiesDefault), TTL: o.TTL,
 		MaxBytes: cmp.Or(o.MaxBytes, bytesDefault), InMemory: o.InMemory, Cache: o.Cache, FS: o.fs,
-		Agent: o.isAgent, Exposed: o.Exposed,
+		Agent: o.isAgent, Exposed: o.Exposed, OnViolation: onViolation,
 	}
 	if cfg.FS == nil {
 		cfg.FS, _ = snapshot.OS().(snapshot.AppendFS) // it is one

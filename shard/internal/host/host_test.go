@@ -1,141 +1,104 @@
 package host
 
 import (
+	"log/slog"
+	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replication"
 	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
 )
 
+// The rules of replication are tested in that package, and whole maps in package shard.
+
+// idleHost returns a member with one shard, none of whose goroutines run.
+func idleHost(t *testing.T, node *hearsay.Node) *Host {
+	h := &Host{run: 1, ctx: t.Context(), node: node, log: slog.New(slog.DiscardHandler), cfg: Config{Name: "m", Shards: 1, MaxBytes: 1 << 20}}
+	h.cfg.OnViolation = func(bug error) { t.Error(bug) }
+	h.site = sharding.Site{ForgetAfter: time.Hour, IsRetired: func(member.NodeID, uint64) bool { return false }}
+	h.ledger, h.doubts, h.roster = newLedger(h), newDoubts(h), roster.New(t.Context(), node, "m", 1, 3, &place.Status{})
+	h.shards = []*shard{newShard(h, 0)}
+	h.show(viewOf(h.run))
+	return h
+}
+
+func withIdleHost(t *testing.T, nodes int, test func(*testing.T, *hearsaytest.Cluster, *Host)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: nodes})
+		test(t, c, idleHost(t, c.Node(0)))
+	})
+}
+
+// viewOf returns a view of the run 1 without peers, in which some run is the only home of the only shard.
 func viewOf(owner uint64) *view {
-	return &view{View: &roster.View{Layout: &place.Layout{Homes: [][]place.Home{{{Run: owner}}}}}}
+	return &view{peers: map[uint64]*peer{}, View: &roster.View{
+		Layout: &place.Layout{Homes: [][]place.Home{{{Run: owner}}}}, Self: place.Status{Run: 1},
+		Peers: map[uint64]*roster.Peer{}, Statuses: map[uint64]place.Status{},
+	}}
 }
 
-// claimant returns the only shard of a member, and the round in which one peer has granted the member's claim. The member has no copy.
-func claimant(t *testing.T) (*shard, *round) {
-	h := &Host{run: 1, ctx: t.Context(), cfg: Config{MaxBytes: 1 << 20}}
-	s := &shard{host: h, copy: replica.New(), view: viewOf(h.run)}
-	h.shards = []*shard{s}
-	r := h.beginRound(s.view)
-	r.peers, r.answers = []*peer{{}}, []message.Promises{{Shards: []message.Promise{{Granted: true}}}}
-	return s, r
+func (v *view) add(p *peer, status place.Status) {
+	p.status.Store(&status)
+	v.peers[status.Run], v.Peers[status.Run], v.Statuses[status.Run] = p, p.Peer, status
 }
 
-func (r *round) serves(s *shard) bool { return r.notePromises(s, 0) && r.takeOver(s, 0) == taken }
+// show gives an idle member a view.
+func (h *Host) show(v *view) {
+	v.derive(nil)
+	h.view.Store(v)
+	h.eachShard(func(s *shard) { s.reassign(v) })
+}
 
-func TestAClaimantServesOnlyWhileItsClaimStands(t *testing.T) {
-	for name, change := range map[string]func(s *shard, answer *message.Promise){
-		"the peer has refused":     func(_ *shard, answer *message.Promise) { answer.Granted = false },
-		"the peer has more":        func(_ *shard, answer *message.Promise) { answer.Seen = replica.Vector{7: 1} },
-		"a later claim has come":   func(s *shard, _ *message.Promise) { s.promised.N++ },
-		"another member owns it":   func(s *shard, _ *message.Promise) { s.view.Homes[0][0].Run = 2 },
-		"the members have changed": func(s *shard, _ *message.Promise) { s.view = viewOf(1) },
+// put makes the next change of the writer 7.
+func put(r *replica.Replica, key string) {
+	d := replica.Dot{Writer: 7, N: r.Seen[7] + 1}
+	r.Apply(replica.Change{Dedup: replica.Dedup{Dot: d}, Item: replica.NewItem(key, replica.Version{Dot: d}, []byte("v"))})
+}
+
+// verdictOf returns what a claimant that has taken a shard over has made of it.
+func verdictOf(s *shard) replication.Verdict {
+	switch {
+	case s.Primary().IsWaiting():
+		return replication.Waiting
+	case !s.IsComplete():
+		return replication.Incomplete
+	case s.host.lost.Load() > 0:
+		return replication.Partial
+	}
+	return replication.Whole
+}
+
+func TestAShardThatDoesNotExistIsRefused(t *testing.T) {
+	withIdleHost(t, 1, func(t *testing.T, _ *hearsaytest.Cluster, h *Host) {
+		none := message.Claim{Shard: 1}
+		_, errClaim := h.onClaims(t.Context(), place.Status{}, []message.Claim{none})
+		_, errCopy := h.onCopy(t.Context(), place.Status{}, message.Offer{Claim: none})
+		_, errReport := h.onReport(t.Context(), place.Status{}, message.Report{Holdings: []message.Holding{{Claim: none}}})
+		_, errExport := h.Export(message.Fetch{Claim: none})
+		if errs := []error{errClaim, errCopy, errReport, errExport}; slices.Contains(errs, nil) {
+			t.Errorf("the errors are %v", errs)
+		}
+	})
+}
+
+func TestAnHeirStaysAndHasADiskIfTheMemberHasOne(t *testing.T) {
+	for heir, want := range map[*place.Status]bool{
+		{Phase: place.Serving, Disk: 2}: true, {Phase: place.Serving}: false, {Phase: place.Draining, Disk: 2}: false,
 	} {
-		s, r := claimant(t)
-		if change(s, &r.answers[0].Shards[0]); r.serves(s) {
-			t.Errorf("the member serves the shard although %s", name)
-		}
-	}
-	if s, r := claimant(t); !r.serves(s) || !s.complete || s.host.lost.Load() != 0 {
-		t.Errorf("a granted claim on a new shard gives %d losses, and is complete: %t", s.host.lost.Load(), s.complete)
-	}
-}
-
-func TestARefusedClaimantNextOutranksTheTermOfAFasterClock(t *testing.T) {
-	s, r := claimant(t)
-	ahead := message.Term{N: 2 * message.Now(), Run: 2}
-	r.answers[0].Shards[0] = message.Promise{Term: ahead}
-	r.notePromises(s, 0)
-	if next := s.host.beginRound(s.view).claims[0].Term; !ahead.Before(next) {
-		t.Errorf("the next term is %v, want one after %v", next, ahead)
-	}
-}
-
-func TestAClaimantCountsALossOfWhichItHasHeard(t *testing.T) {
-	s, r := claimant(t)
-	if r.formerKeys = true; !r.serves(s) || s.host.lost.Load() != 1 {
-		t.Errorf("%d losses, want 1", s.host.lost.Load())
-	}
-}
-
-// Continuing such a writer would leave a gap, and the vector would then claim changes that the copy has never had.
-func TestAClaimantDoesNotContinueAWriterWhoseChangesItLacks(t *testing.T) {
-	s, r := claimant(t)
-	r.answers[0].Shards[0].Writer = replica.Dot{Writer: 7, N: 3}
-	if !r.serves(s) || s.pen.Writer == 7 {
-		t.Errorf("the pen is %v, want a new writer", s.pen)
-	}
-}
-
-func TestAnOwnerLetsNobodyDiscardACopyThatHasMore(t *testing.T) {
-	for name, c := range map[string]struct {
-		held message.Holding
-		want message.Advice
-	}{
-		"nothing new":     {message.Holding{}, message.Discard},
-		"another change":  {message.Holding{Seen: replica.Vector{7: 1}}, message.AskAgain},
-		"a complete copy": {message.Holding{Complete: true}, message.AskAgain},
-	} {
-		s, r := claimant(t)
-		s.view.Missing = 1
-		r.serves(s)
-		if got := s.lead.advise(place.Status{Run: 2}, c.held); got != c.want || (s.lead == nil) != (c.want == message.AskAgain) {
-			t.Errorf("%s: the advice is %d, want %d; the owner serves: %t", name, got, c.want, s.lead != nil)
-		}
-	}
-}
-
-func TestAFollowerAppliesOnlyTheNextChangeOfItsOwner(t *testing.T) {
-	for name, c := range map[string]struct {
-		following bool
-		n         uint64
-		want      message.Verdict
-	}{
-		"the next change":              {true, 1, message.Accepted},
-		"a change after a gap":         {true, 2, message.Differs},
-		"a change before any snapshot": {false, 1, message.Differs},
-	} {
-		s, _ := claimant(t)
-		s.following = c.following
-		change := replica.Change{Dedup: replica.Dedup{Dot: replica.Dot{Writer: 7, N: c.n}}, Item: replica.ItemOf("k", "")}
-		got := s.applyPart(message.Part{Term: s.promised, Changes: []replica.Change{change}})
-		if got != c.want || s.copy.Seen.Has(change.Dot) != (c.want == message.Accepted) {
-			t.Errorf("%s: the verdict is %d, and the copy has seen %v", name, got, s.copy.Seen)
-		}
-	}
-}
-
-func TestASnapshotIsGivenOnlyInThePromisedTerm(t *testing.T) {
-	s, r := claimant(t)
-	q := message.Fetch{Claim: r.claims[0]}
-	if _, err := s.host.Export(q); err != nil {
-		t.Error(err)
-	}
-	s.promise(message.Term{N: s.promised.N + 1})
-	if _, err := s.host.Export(q); err == nil {
-		t.Error("a claimant of an earlier term gets a snapshot")
-	}
-}
-
-func TestAnAnswerWaitsUntilTheCallersCopyHasItsChange(t *testing.T) {
-	for _, want := range []message.Status{message.OK, message.Interrupted} {
-		s, _ := claimant(t)
-		s.following, s.view.peers = true, map[uint64]*peer{s.promised.Run: {}}
-		var got []message.Status
-		d := replica.Dot{Writer: 7, N: 1}
-		s.host.Await(0, s.promised, message.Response{Dot: d}, func(r message.Response) { got = append(got, r.Status) })
-		if len(got) > 0 {
-			t.Fatal("the call returns while only the owner has its write")
-		}
-		if want == message.OK {
-			s.applyPart(message.Part{Term: s.promised, Changes: []replica.Change{{Dedup: replica.Dedup{Dot: d}, Item: replica.ItemOf("k", "")}}})
-		} else { // the owner has crashed
-			s.promise(message.Term{N: s.promised.N + 1})
-		}
-		if len(got) != 1 || got[0] != want {
-			t.Errorf("the caller gets %v, want %d", got, want)
+		h, v := &Host{disk: &disk{id: 1}}, viewOf(2)
+		v.add(&peer{}, *heir)
+		h.show(v)
+		if h.HasHeir() != want {
+			t.Errorf("%+v is an heir: %t", *heir, !want)
 		}
 	}
 }

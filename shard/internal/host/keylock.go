@@ -29,8 +29,8 @@ func (g *keyLock) stopTimer() {
 }
 
 // holdBack has a call wait if its key is locked, and reports whether it has.
-func (l *lead) holdBack(c parked) bool {
-	g := l.locks[c.Key]
+func (v *server) holdBack(c parked) bool {
+	g := v.locks[c.Key]
 	needsKey := c.Op == message.Lock || (c.Op.Writes() && c.Op != message.Withdraw)
 	switch {
 	case g == nil, !needsKey, c.Token != 0 && c.Token == g.token:
@@ -41,30 +41,30 @@ func (l *lead) holdBack(c parked) bool {
 		}
 		g.queue, g.bytes = append(g.queue, c.keep()), g.bytes+c.Size()
 	default:
-		c.refuse(message.Moved, "")
+		c.Refuse(message.Moved, "")
 	}
 	return true
 }
 
-func (l *lead) lockKey(key string, g *keyLock) {
-	if l.locks == nil {
-		l.locks = map[string]*keyLock{}
+func (v *server) lockKey(key string, g *keyLock) {
+	if v.locks == nil {
+		v.locks = map[string]*keyLock{}
 	}
-	l.locks[key] = g
+	v.locks[key] = g
 }
 
 // unlockKey releases a lock, and executes the calls that have waited, until one of them locks the key again.
-func (l *lead) unlockKey(key string, g *keyLock) {
+func (v *server) unlockKey(key string, g *keyLock) {
 	g.stopTimer()
-	delete(l.locks, key)
+	delete(v.locks, key)
 	for i, c := range g.queue {
 		g.bytes -= c.Size()
 		if !c.deadline.IsZero() && time.Now().After(c.deadline) { // running it would only delay those who still wait
-			c.refuse(message.Moved, "")
+			c.Refuse(message.Moved, "")
 			continue
 		}
-		l.serve(c) // the lead may have ended with the call before
-		if next := l.locks[key]; next != nil && l.lead == l {
+		v.serve(c) // the primary may have stepped down with the call before
+		if next := v.locks[key]; next != nil && !v.hasEnded() {
 			next.queue, next.bytes = g.queue[i+1:], g.bytes
 			clear(g.queue[:i+1])
 			return
@@ -74,30 +74,30 @@ func (l *lead) unlockKey(key string, g *keyLock) {
 
 // grantLock gives a member the key's record, and keeps other writers out until it has made its swap. The record need not be secure,
 // since only a swap or a check confirms it to a caller.
-func (l *lead) grantLock(c parked, found replica.Record) {
-	if l.locks[c.Key] == nil { // otherwise this is a retry
+func (v *server) grantLock(c parked, found replica.Record) {
+	if v.locks[c.Key] == nil { // otherwise this is a retry
 		key, g := c.Key, &keyLock{token: c.Token}
 		g.timer = time.AfterFunc(message.LockLimit, func() {
-			l.locked(func() {
-				if l.lead == l && l.locks[key] == g {
-					l.unlockKey(key, g)
+			v.locked(func() {
+				if !v.hasEnded() && v.locks[key] == g {
+					v.unlockKey(key, g)
 				}
 			})
 		})
-		l.lockKey(key, g)
+		v.lockKey(key, g)
 	}
-	r, reply := l.host.describe(c, found)
+	r, reply := v.host.describe(c, found)
 	r.Dot = replica.Dot{}
 	reply(r)
 }
 
 // releaseLock releases the lock of a call that has been answered, if it holds one.
-func (l *lead) releaseLock(c parked) {
-	if c.Token == 0 || l.lead != l {
+func (v *server) releaseLock(c parked) {
+	if c.Token == 0 || v.hasEnded() {
 		return
 	}
-	if g := l.locks[c.Key]; g != nil && g.token == c.Token {
-		l.unlockKey(c.Key, g)
+	if g := v.locks[c.Key]; g != nil && g.token == c.Token {
+		v.unlockKey(c.Key, g)
 	}
 }
 
@@ -107,26 +107,21 @@ type Operation func(e message.Entry, argument []byte, expiry message.Expiry) (_ 
 // Register makes this member run an operation under a name, in place of any earlier one.
 func (h *Host) Register(name string, op Operation) { h.operations.Store(name, op) }
 
-func responseOf(dedupResult string) message.Response {
-	_, answer := replica.SplitResult(dedupResult)
-	return message.Response{Value: answer}
-}
-
 // runOperation runs the operation of a call in a goroutine of its own, under the key's lock.
-func (l *lead) runOperation(c parked, old replica.Record) {
-	op, has := l.host.operations.Load(c.Name)
+func (v *server) runOperation(c parked, old replica.Record) {
+	op, has := v.host.operations.Load(c.Name)
 	if !has {
-		c.refuse(message.NoOperation, "")
+		c.Refuse(message.NoOperation, "")
 		return
 	}
 	c = c.keep()
 	g := new(keyLock)
-	l.lockKey(c.Key, g)
+	v.lockKey(c.Key, g)
 	go func() {
 		edit, result, failure := message.Edit{}, "", message.Response{Status: message.Failed, Value: "the operation has ended its goroutine"}
-		defer l.host.evict()
-		defer l.locked(func() { l.finishOperation(c, g, old, edit, result, failure) })
-		edit, result, failure = l.host.evaluate(op.(Operation), c, old)
+		defer v.host.evict()
+		defer v.locked(func() { v.finishOperation(c, g, old, edit, result, failure) })
+		edit, result, failure = v.host.evaluate(op.(Operation), c, old)
 	}()
 }
 
@@ -150,23 +145,24 @@ func (h *Host) evaluate(op Operation, c parked, old replica.Record) (edit messag
 	return edit, replica.ResultOf(old, result), failure
 }
 
-func (l *lead) finishOperation(c parked, g *keyLock, old replica.Record, edit message.Edit, result string, failure message.Response) {
-	if l.lead != l {
-		c.refuse(message.Moved, "")
+func (v *server) finishOperation(c parked, g *keyLock, old replica.Record, edit message.Edit, result string, failure message.Response) {
+	if v.hasEnded() {
+		c.Refuse(message.Moved, "")
 		return
 	}
 	switch {
-	case l.copy.Get(c.Key) != old: // it has expired, or been evicted or loaded
+	case v.Copy().Get(c.Key) != old: // it has expired, or been evicted or loaded
 		g.queue, g.bytes = append([]parked{c}, g.queue...), g.bytes+c.Size()
 	case failure.Status != message.OK:
-		l.answer(c, failure, l.positionOf(c.Key, old), false)
+		v.primary.RespondForKey(c.Call, failure, old)
 	case edit.Action == message.Leave:
-		l.use(c.Key, true)
-		l.answer(c, responseOf(result), l.positionOf(c.Key, old), false)
+		v.use(c.Key, true)
+		_, answer := replica.SplitResult(result)
+		v.primary.RespondForKey(c.Call, message.Response{Value: answer}, old)
 	default:
-		l.write(c, old, edit, result, message.Now())
+		v.write(c, old, edit, result, message.Now())
 	}
-	if l.lead == l {
-		l.unlockKey(c.Key, g)
+	if !v.hasEnded() {
+		v.unlockKey(c.Key, g)
 	}
 }

@@ -1,52 +1,30 @@
 package host
 
 import (
-	"cmp"
-	"log/slog"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot/snapshottest"
-	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
-	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
-	"github.com/hearsay-gossip/hearsay/shard/internal/store"
 )
 
-// idleHost returns a member with one shard, none of whose goroutines run.
-func idleHost(t *testing.T, node *hearsay.Node) *Host {
-	h := &Host{run: 1, ctx: t.Context(), node: node, log: slog.New(slog.DiscardHandler), cfg: Config{Name: "m", Shards: 1, MaxBytes: 1 << 20}}
-	h.site = sharding.Site{ForgetAfter: time.Hour, IsRetired: func(member.NodeID, uint64) bool { return false }}
-	h.ledger, h.doubts, h.roster = newLedger(h), newDoubts(h), roster.New(t.Context(), node, "m", 1, 3, &place.Status{})
-	h.view.Store(viewOf(h.run))
-	h.shards = []*shard{{host: h, copy: replica.New(), view: h.view.Load()}}
-	return h
-}
-
-func withIdleHost(t *testing.T, nodes int, test func(*testing.T, *hearsaytest.Cluster, *Host)) {
-	synctest.Test(t, func(t *testing.T) {
-		c := hearsaytest.New(t, hearsaytest.Options{Nodes: nodes})
-		test(t, c, idleHost(t, c.Node(0)))
-	})
-}
-
-// see makes a member see some others, each with the given number as its run, its disk and its ID.
+// see makes a member see some others, each with the given number as its run, its disk and its ID. The first is the primary.
 func (h *Host) see(numbers ...byte) *view {
-	v := viewOf(h.run)
-	v.Self.Phase, v.Peers, v.Statuses = place.Serving, map[uint64]*roster.Peer{}, map[uint64]place.Status{}
+	v := viewOf(uint64(numbers[0]))
+	v.Self.Phase = place.Serving
+	v.Statuses[h.run] = place.Status{Run: h.run, Disk: 1, Phase: place.Serving}
 	for _, n := range numbers {
-		v.Peers[uint64(n)], v.Statuses[uint64(n)] = nil, place.Status{ID: member.NodeID{n}, Disk: uint64(n), Phase: place.Serving}
+		v.add(&peer{host: h}, place.Status{ID: member.NodeID{n}, Run: uint64(n), Disk: uint64(n), Phase: place.Serving})
 	}
-	h.view.Store(v)
-	h.ledger.note(v.View)
+	h.show(v)
+	h.ledger.note(v)
 	return v
 }
 
@@ -82,7 +60,8 @@ func TestTheLedgerMarksAHolderThatMayHaveWrittenAlone(t *testing.T) {
 		}
 		three = h.see(2, 3)
 		h.wantMarks(t, "when it is back", holder{Disk: 2}, holder{Disk: 3, Alone: true})
-		three.isPair = true
+		three.Statuses[1] = place.Status{Run: 1, Disk: 1, Phase: place.Copying}
+		h.show(three)
 		h.ledger.goOn(three)
 		h.wantMarks(t, "while only two serve", holder{Disk: 2, Alone: true}, holder{Disk: 3, Alone: true})
 	})
@@ -97,8 +76,11 @@ func TestAStoppingMemberMarksTheOnlyDiskThatGoesOn(t *testing.T) {
 	} {
 		h := new(Host)
 		h.ledger = newLedger(h)
-		h.ledger.list = holders.List{{Disk: 2}, {Disk: 3}}
-		h.ledger.noteStop(&view{View: &roster.View{Statuses: map[uint64]place.Status{2: {Disk: 2, Phase: place.Serving}, 3: *other}}}, false)
+		h.ledger.adopt(holders.List{{Disk: 2}, {Disk: 3}})
+		v := viewOf(2)
+		v.Statuses = map[uint64]place.Status{2: {Disk: 2, Phase: place.Serving}, 3: *other}
+		h.show(v)
+		h.ledger.noteStop(v, false)
 		h.wantMarks(t, "after the stop", holders.Holder{Disk: 2, Alone: want}, holders.Holder{Disk: 3})
 	}
 }
@@ -192,22 +174,23 @@ func TestFilesThatMayLackWritesAreNotThoseForWhichOthersWait(t *testing.T) {
 			files, filled := snapshottest.NewDisk(1), replica.New()
 			put(filled, "k")
 			first := h.restart(t, files, member.NodeID{})
-			first.disk.Replace(0, nil, filled, store.Note{Complete: true, Damaged: c.isDamaged})
+			first.disk.Replace(0, nil, filled, holders.Note{Complete: true, Damaged: c.isDamaged})
 			h = first.restart(t, files, c.node)
 			synctest.Wait() // for the compaction that follows a damage
 			s, former := h.shards[0], h.ledger.holders().Find(first.disk.id)
+			_, note := s.ToSave()
 			isSame := name == "sound"
-			if (h.disk.id == first.disk.id) != isSame || slices.Contains(s.note.Next, first.disk.id) == isSame {
-				t.Errorf("%s: the files %d have become %d, and the note is %+v", name, first.disk.id, h.disk.id, s.note)
+			if (h.disk.id == first.disk.id) != isSame || slices.Contains(note.Next, first.disk.id) == isSame {
+				t.Errorf("%s: the files %d have become %d, and the note is %+v", name, first.disk.id, h.disk.id, note)
 			}
 			if !isSame && (former == nil || !former.Alone || !former.GivenUp) {
 				t.Errorf("%s: the former files are listed as %+v", name, former)
 			}
-			if s.isSaved() == c.isDamaged || (s.copy.Len() == 0) != c.isDamaged || h.disk.hasCopy.Load() == c.isDamaged {
-				t.Errorf("%s: the copy has %d keys and the note %+v", name, s.copy.Len(), s.note)
+			if s.IsSaved() == c.isDamaged || (s.Copy().Len() == 0) != c.isDamaged || h.disk.hasCopy.Load() == c.isDamaged {
+				t.Errorf("%s: the copy has %d keys and the note %+v", name, s.Copy().Len(), note)
 			}
 			s = h.restart(t, files, c.node).shards[0]
-			if kept := cmp.Or(s.salvage, s.copy); kept.Len() != 1 {
+			if kept, _ := s.ToSave(); kept.Len() != 1 {
 				t.Errorf("%s: the third run has lost the key", name)
 			}
 		})
@@ -216,18 +199,19 @@ func TestFilesThatMayLackWritesAreNotThoseForWhichOthersWait(t *testing.T) {
 
 func TestAnAbsentHolderFallsBehindOnlyWhenAllShardsAreWholeWithoutIt(t *testing.T) {
 	withIdleHost(t, 1, func(t *testing.T, c *hearsaytest.Cluster, _ *Host) {
+		advise := func(s *shard, advice message.Advice) { s.HandleAdvice(place.Status{}, s.Report(), advice) }
 		for name, change := range map[string]func(*shard){
 			"":                        func(*shard) {},
-			"a shard is moving":       func(s *shard) { s.advice = message.AskAgain },
-			"a shard is unavailable":  func(s *shard) { s.advice |= message.Unavailable },
+			"a shard is moving":       func(s *shard) { advise(s, message.AskAgain) },
+			"a shard is unavailable":  func(s *shard) { advise(s, message.Keep|message.Unavailable) },
 			"a shard is of the past":  func(s *shard) { s.view = viewOf(1) },
 			"this member is stopping": func(s *shard) { s.view.Self.Phase = place.Draining },
 		} {
 			h := idleHost(t, c.Node(0))
 			h.see(2, 3, 4)
-			s := h.shards[0]
-			s.view, s.advice = h.see(2, 3), message.Keep
-			change(s)
+			h.see(2, 3)
+			advise(h.shards[0], message.Keep)
+			change(h.shards[0])
 			h.ledger.review()
 			if isBehind := h.ledger.holders().Find(4).Behind; isBehind != (name == "") {
 				t.Errorf("%q: the holder is behind: %t", name, isBehind)
@@ -256,13 +240,17 @@ func TestTheDiskNamesTheHoldersAndAClaimantBeforeThatServes(t *testing.T) {
 		files := snapshottest.NewDisk(1)
 		h = h.restart(t, files, member.NodeID{})
 		s := h.shards[0]
-		s.locked(func() { s.setNote(true, nil) })
 		h.see(2)
+		s.locked(func() {
+			s.HandleOffer(place.Status{Run: 3}, message.Offer{Term: message.Term{N: 1, Run: 3}, Complete: true}, nil)
+		})
 		synctest.Wait()
-		s.claimedBy(t, 2, message.Term{N: 1, Run: 2})
+		if _, err := h.onClaims(t.Context(), place.Status{Run: 2}, []message.Claim{{Term: message.Term{N: 2, Run: 2}}}); err != nil {
+			t.Fatal(err)
+		}
 		h = idleHost(t, h.node).restart(t, files.Copy(1), member.NodeID{}) // after a power cut
-		if next := h.shards[0].note.Next; !slices.Equal(next, []uint64{2}) {
-			t.Errorf("the copy names %v", next)
+		if _, note := h.shards[0].ToSave(); !slices.Equal(note.Next, []uint64{3, 2}) {
+			t.Errorf("the copy names %v", note.Next)
 		}
 		h.wantMarks(t, "in the next run", holders.Holder{Disk: 2, Alone: true, Unseen: true})
 	})

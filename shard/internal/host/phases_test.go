@@ -2,12 +2,14 @@ package host
 
 import (
 	"errors"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot/snapshottest"
+	"github.com/hearsay-gossip/hearsay/shard/internal/call"
 )
 
 // withHosts runs a test on settled members that have disks.
@@ -71,12 +73,23 @@ func TestTheFirstMemberKnowsThatItsFilesNameNoOtherHolder(t *testing.T) {
 func TestCloseFreesTheCopies(t *testing.T) {
 	withHosts(t, 1, func(t *testing.T, hosts []*Host) {
 		h := hosts[0]
-		h.eachShard(func(s *shard) { put(s.copy, "k") })
+		h.eachShard(func(s *shard) { put(s.Copy(), "k") })
 		if err := h.CloseForGood(t.Context()); !errors.Is(err, ErrLastCopy) {
 			t.Errorf("the only member leaves for good with the error %v", err)
 		}
-		if !h.allShards(func(s *shard) bool { return s.copy.Len() == 0 }) {
+		if !h.allShards(func(s *shard) bool { return s.Copy().Len() == 0 }) {
 			t.Error("a closed map still has keys in memory")
+		}
+	})
+}
+
+func TestABugEndsTheRunAndNotTheProgram(t *testing.T) {
+	withHosts(t, 1, func(t *testing.T, hosts []*Host) {
+		h := hosts[0]
+		h.shards[0].locked(func() { h.shards[0].Violated("all is well") })
+		err := h.Explain(h.Calls.Put(t.Context(), "k", nil, 0))
+		if !errors.Is(err, call.ErrClosed) || !strings.Contains(err.Error(), "internal error in shard 0: expected that all is well") {
+			t.Errorf("a Put returns %v", err)
 		}
 	})
 }

@@ -83,7 +83,18 @@ func (h *Host) refuse(reason error) {
 	h.cancel()
 }
 
-// Explain adds the reason to [call.ErrClosed] if the member was refused.
+// abort ends the run because of a bug, as a crash would. The other members go on, and so does the program. It may be called under any lock.
+func (h *Host) abort(bug error) {
+	if h.refusal.CompareAndSwap(nil, &bug) {
+		h.log.Error("cannot hold a map", "err", bug)
+	}
+	h.cancel()
+	if h.cfg.OnViolation != nil {
+		h.cfg.OnViolation(bug)
+	}
+}
+
+// Explain adds the reason to [call.ErrClosed] if the member was refused, or has found a bug.
 func (h *Host) Explain(err error) error {
 	if reason := h.refusal.Load(); reason != nil && errors.Is(err, call.ErrClosed) {
 		return fmt.Errorf("%w: %w", err, *reason)

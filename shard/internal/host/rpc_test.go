@@ -11,6 +11,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replication"
 	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
 )
 
@@ -20,29 +21,30 @@ func withPeer(t *testing.T, test func(t *testing.T, s *shard, p *peer, far *link
 		far := roster.New(t.Context(), c.Node(1), "m", 1, 3, &place.Status{})
 		status := far.Self()
 		p := newPeer(h, &roster.Peer{Peer: h.roster.Endpoint.Add(status.ID, status.Run)})
-		p.status.Store(&status)
-		s := h.shards[0]
-		s.view.Self.Phase, s.view.peers = place.Serving, map[uint64]*peer{p.Run: p}
-		test(t, s, p, far.Endpoint)
+		v := viewOf(h.run)
+		v.Self.Phase = place.Serving
+		v.add(p, status)
+		h.show(v)
+		test(t, h.shards[0], p, far.Endpoint)
 	})
 }
 
 func TestAdviceIsIgnoredIfTheTermOrTheLayoutHasChangedSinceTheReport(t *testing.T) {
 	for name, meanwhile := range map[string]func(*shard){
 		"nothing":      func(*shard) {},
-		"a new term":   func(s *shard) { s.promise(message.Term{N: 9, Run: 3}) },
-		"a new layout": func(s *shard) { s.reassign(viewOf(3)) },
+		"a new term":   func(s *shard) { s.Promise(message.Term{N: 9, Run: 3}) },
+		"a new layout": func(s *shard) { s.reassign(s.view) },
 	} {
 		withPeer(t, func(t *testing.T, s *shard, p *peer, far *link.Endpoint) {
 			s.view.Homes[0][0].Run = p.Run
-			put(s.copy, "k")
+			put(s.Copy(), "k")
 			reportRPC.Handle(far, func(context.Context, place.Status, message.Report) ([]message.Advice, error) {
 				s.locked(func() { meanwhile(s) })
 				return []message.Advice{message.Discard}, nil
 			})
 			isConfirmed, want := p.sendReport(), name == "nothing"
-			if isConfirmed != want || s.isEmpty() != want {
-				t.Errorf("after %s, the report is confirmed: %t, and the copy is erased: %t", name, isConfirmed, s.isEmpty())
+			if isConfirmed != want || s.IsEmpty() != want {
+				t.Errorf("after %s, the report is confirmed: %t, and the copy is erased: %t", name, isConfirmed, s.IsEmpty())
 			}
 		})
 	}
@@ -52,19 +54,20 @@ func TestAClaimantHeedsWhatOnlyItsPeerKnowsOfTheMap(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer message.Promises
 		status place.Status
-		want   verdict
+		want   replication.Verdict
 	}{
-		"nothing":                   {want: whole},
-		"an absent holder":          {answer: message.Promises{Holders: holders.List{{Disk: 3}}}, want: incomplete},
-		"a loss":                    {answer: message.Promises{MayHaveHadKeys: true}, want: partial},
-		"that it may lack members":  {status: place.Status{Unsure: true}, want: incomplete},
-		"a holder that has replied": {answer: message.Promises{Disk: 3, Holders: holders.List{{Disk: 3}}}, want: whole},
+		"nothing":                   {want: replication.Whole},
+		"an absent holder":          {answer: message.Promises{Holders: holders.List{{Disk: 3}}}, want: replication.Incomplete},
+		"a loss":                    {answer: message.Promises{MayHaveHadKeys: true}, want: replication.Partial},
+		"that it may lack members":  {status: place.Status{Unsure: true}, want: replication.Incomplete},
+		"a holder that has replied": {answer: message.Promises{Disk: 3, Holders: holders.List{{Disk: 3}}}, want: replication.Whole},
 	} {
 		withPeer(t, func(t *testing.T, s *shard, p *peer, far *link.Endpoint) {
 			s.view.Statuses, c.answer.Shards = map[uint64]place.Status{p.Run: c.status}, []message.Promise{{Granted: true}}
 			claimRPC.Handle(far, func(context.Context, place.Status, []message.Claim) (message.Promises, error) { return c.answer, nil })
 			r := s.host.beginRound(s.view)
-			if r.ask(); !r.finish() {
+			s.host.ask(r)
+			if !s.host.finishRound(r) {
 				t.Fatalf("the peer knows of %s, and the claim has failed", name)
 			}
 			if got := verdictOf(s); got != c.want {
@@ -91,14 +94,14 @@ func TestAFailedFetchLeavesTheCopyAsItWas(t *testing.T) {
 				return message.Promises{Shards: []message.Promise{{Granted: true, Complete: true, Seen: more}}}, nil
 			})
 			r := s.host.beginRound(s.view)
-			r.ask()
-			return r.finish()
+			s.host.ask(r)
+			return s.host.finishRound(r)
 		},
 	} {
 		withPeer(t, func(t *testing.T, s *shard, p *peer, far *link.Endpoint) {
-			put(s.copy, "k")
-			if succeeds(s, p, far) || s.following || s.complete || s.copy.Get("k") == "" || s.copy.Seen[7] != 1 {
-				t.Errorf("%s has the keys %q, follows: %t, and is complete: %t", name, slices.Collect(s.copy.Items), s.following, s.complete)
+			put(s.Copy(), "k")
+			if succeeds(s, p, far) || s.IsFollowing() || s.IsComplete() || s.Copy().Get("k") == "" || s.Copy().Seen[7] != 1 {
+				t.Errorf("%s has the keys %q, follows: %t, and is complete: %t", name, slices.Collect(s.Copy().Items), s.IsFollowing(), s.IsComplete())
 			}
 		})
 	}

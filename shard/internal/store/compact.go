@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
+	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
@@ -75,7 +76,7 @@ func (s *Store) rewrite(to *snapshot.Rewrite) error {
 		if s.isClosing() {
 			return snapshot.ErrClosed
 		}
-		s.member.Visit(shard, func(present *replica.Replica, n Note) {
+		s.member.Visit(shard, func(present *replica.Replica, n holders.Note) {
 			e := entry{shard: shard, copy: &state{to: present.Clone(), note: n}}
 			s.mu.Lock()
 			e.seq = s.seqs[shard]

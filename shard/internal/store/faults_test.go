@@ -13,6 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/base/diskspace"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot/snapshottest"
+	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
@@ -238,7 +239,7 @@ type held struct {
 	visits *atomic.Int32
 }
 
-func (h held) Visit(shard int, f func(*replica.Replica, Note)) {
+func (h held) Visit(shard int, f func(*replica.Replica, holders.Note)) {
 	h.visits.Add(1)
 	<-h.free
 	h.watchful.Visit(shard, f)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
+	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
@@ -26,7 +27,7 @@ type Loaded struct {
 // Shard is a copy from the disk.
 type Shard struct {
 	Copy *replica.Replica
-	Note Note
+	Note holders.Note
 
 	seq  uint64 // of the last entry
 	open *parts // of the entry with that number, while some are to come
@@ -102,7 +103,7 @@ func (s *Shard) advance(seq uint64) (isNew bool) {
 	return true
 }
 
-func (s *Shard) setNote(n Note, isDamaged bool) {
+func (s *Shard) setNote(n holders.Note, isDamaged bool) {
 	s.Note = n
 	s.Note.Damaged = n.Damaged || isDamaged
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
+	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
@@ -53,10 +54,10 @@ func story() ([]snapshot.Record, *replica.Replica) {
 	amended := r.Clone()
 	return encoded(
 		entry{seq: 1, change: first},
-		entry{seq: 2, copy: &state{note: Note{Next: []uint64{8}}}},
-		entry{seq: 3, copy: &state{earlier, amended, Note{}}},
+		entry{seq: 2, copy: &state{note: holders.Note{Next: []uint64{8}}}},
+		entry{seq: 3, copy: &state{earlier, amended, holders.Note{}}},
 		entry{seq: 4, change: change(r, "a", "2")},
-		entry{seq: 5, copy: &state{r, r, Note{}}},
+		entry{seq: 5, copy: &state{r, r, holders.Note{}}},
 		entry{seq: lastSeq, copy: &state{note: complete}},
 	), r
 }
@@ -117,7 +118,7 @@ func TestAChangeThatACompactionHasSavedAlreadyUndoesNothing(t *testing.T) {
 }
 
 func TestADamagedCopyStaysSoThroughACompaction(t *testing.T) {
-	if s := replayed(t, encoded(entry{seq: 1, copy: &state{to: replica.New(), note: Note{Damaged: true}}})); !s.Note.Damaged {
+	if s := replayed(t, encoded(entry{seq: 1, copy: &state{to: replica.New(), note: holders.Note{Damaged: true}}})); !s.Note.Damaged {
 		t.Error("the copy is taken for sound")
 	}
 }

@@ -34,6 +34,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/base/diskspace"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
+	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
 	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
@@ -66,7 +67,7 @@ type Config struct {
 // Member is what a running store needs of the member whose copies it saves.
 type Member interface {
 	// Visit calls f with a shard's copy, while no change of that shard can be handed to the store.
-	Visit(shard int, f func(*replica.Replica, Note))
+	Visit(shard int, f func(*replica.Replica, holders.Note))
 	// Bytes returns the size of all copies.
 	Bytes() int64
 	// Saved announces that all up to a ticket is on the disk.
@@ -179,13 +180,13 @@ func (s *Store) Change(shard int, c replica.Change) (ticket uint64) {
 }
 
 // Note saves the note of a shard.
-func (s *Store) Note(shard int, n Note) (ticket uint64) {
+func (s *Store) Note(shard int, n holders.Note) (ticket uint64) {
 	return s.add(entry{shard: shard, copy: &state{note: n}})
 }
 
 // Replace saves another copy of a shard, and its note. If from is the copy that was saved so far, only the differences are
 // written; otherwise it must be nil. Neither copy may change afterwards.
-func (s *Store) Replace(shard int, from, to *replica.Replica, n Note) (ticket uint64) {
+func (s *Store) Replace(shard int, from, to *replica.Replica, n holders.Note) (ticket uint64) {
 	return s.add(entry{shard: shard, copy: &state{from, to, n}})
 }
 
@@ -399,7 +400,7 @@ func (s *Store) renewOutdated() {
 	if shard < 0 {
 		return
 	}
-	s.member.Visit(shard, func(present *replica.Replica, n Note) {
+	s.member.Visit(shard, func(present *replica.Replica, n holders.Note) {
 		e := entry{shard: shard, copy: &state{to: present.Clone(), note: n}}
 		s.mu.Lock()
 		defer s.mu.Unlock()

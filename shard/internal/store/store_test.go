@@ -28,9 +28,9 @@ type owner struct {
 	copies [2]*replica.Replica
 }
 
-var complete = Note{Complete: true, Next: []uint64{9}}
+var complete = holders.Note{Complete: true, Next: []uint64{9}}
 
-func (o *owner) Visit(shard int, f func(*replica.Replica, Note)) {
+func (o *owner) Visit(shard int, f func(*replica.Replica, holders.Note)) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	f(o.copies[shard], complete)
@@ -100,7 +100,7 @@ func TestFilesOfFormat1Open(t *testing.T) {
 		amended := whole.Clone()
 		change(amended, "old", "")
 		change(amended, "new", "d")
-		o.Replace(1, nil, whole, Note{})
+		o.Replace(1, nil, whole, holders.Note{})
 		o.Replace(1, whole, amended, complete)
 		o.stop(t)
 	}

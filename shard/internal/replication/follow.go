@@ -1,0 +1,142 @@
+package replication
+
+import (
+	"slices"
+
+	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
+	"github.com/hearsay-gossip/hearsay/shard/internal/message"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
+)
+
+// HandleOffer answers a primary that wants this member as a follower. snapshot is the primary's copy with the offered vector, or nil.
+// The member follows if its copy then equals the primary's. It refuses if it would lose anything, and the primary then claims the shard again.
+func (s *Shard) HandleOffer(primary place.Status, o message.Offer, snapshot *replica.Replica) message.Verdict {
+	own := message.Holding{Seen: s.copy.Seen, Complete: s.complete}
+	if o.Term.Before(s.promised) || hasMore(own, o) {
+		return message.Refused
+	}
+	defer s.check()
+	s.Promise(o.Term)
+	s.forgetAdvice()
+	note := holders.Note{Complete: s.note.Complete || o.Complete, Next: []uint64{primary.Holder()}}
+	if snapshot != nil {
+		s.install(snapshot, note)
+	}
+	s.following = s.copy.Seen.Includes(o.Seen)
+	if !s.following {
+		return message.Differs
+	}
+	s.dropSalvage()
+	s.setNote(note.Complete, note.Next)
+	s.noteFellowFollowers()
+	s.complete = o.Complete
+	return message.Accepted
+}
+
+// hasMore reports whether one copy has changes that another lacks, or is complete while the other is not.
+func hasMore(one, other message.Holding) bool {
+	if one.Complete && !other.Complete {
+		return true
+	}
+	return !other.Seen.Includes(one.Seen)
+}
+
+// Export returns a snapshot of the copy for the primary or the claimant of a term, or nil if that is not the promised term.
+func (s *Shard) Export(t message.Term) *replica.Replica {
+	if t != s.promised {
+		return nil
+	}
+	return s.copy.Clone()
+}
+
+// HandlePart applies the next changes of the primary, and gives them to the log.
+func (s *Shard) HandlePart(part message.Part) message.Verdict {
+	if part.Term.Before(s.promised) {
+		return message.Refused
+	}
+	if part.Term != s.promised || !s.following {
+		return message.Differs
+	}
+	defer s.releaseAwaited()
+	for _, c := range part.Changes {
+		last := s.copy.Seen[c.Writer]
+		if c.N <= last { // a part that the primary had given up has arrived after all
+			continue
+		}
+		if c.N != last+1 { // a part is missing
+			return message.Differs
+		}
+		s.apply(c)
+		if s.log != nil {
+			s.log.Change(s.id, c)
+		}
+	}
+	return message.Accepted
+}
+
+// losePrimary is called when a follower can no longer reach its primary. The primary has not waited for a follower that was still
+// joining, so that one's copy may lack acknowledged writes.
+func (s *Shard) losePrimary() {
+	primary := s.view.Statuses[s.promised.Run]
+	isJoining := s.view.Self.Phase == place.Copying
+	wasNotCounted := isJoining || s.copies == 1
+	switch {
+	case s.view.IsCache && wasNotCounted: // it may have missed an invalidation
+		s.discard(primary)
+	case isJoining && primary.Disk != 0: // the primary may return with those writes, so the copy counts only as a saved one
+		s.following, s.complete = false, false
+	}
+}
+
+// noteFellowFollowers has a follower name all the shard's members on its disk, if the primary's disk does not work. Usually it names
+// only the primary, whose own disk names the followers.
+func (s *Shard) noteFellowFollowers() {
+	if !s.following || s.view.Statuses[s.promised.Run].Health == place.Working {
+		return
+	}
+	var others []uint64
+	for _, home := range s.view.Homes[s.id] {
+		if home.Run != s.view.Self.Run {
+			others = append(others, s.view.Statuses[home.Run].Holder())
+		}
+	}
+	s.NoteHolders(others...)
+}
+
+// awaited is a response that is valid once this member's copy has its change, since two members then have that.
+type awaited struct {
+	response message.Response
+	reply    message.Reply
+}
+
+// Await takes a response that the primary of a term has sent before its change was replicated, to a caller at this member. It passes the
+// response on once the copy has that change. If the change may no longer come, the caller is told that the outcome is unknown.
+func (s *Shard) Await(t message.Term, r message.Response, reply message.Reply) {
+	s.awaited = append(s.awaited, awaited{r, reply})
+	followsTerm := s.following && s.promised == t
+	if followsTerm && s.view.Peers[t.Run] != nil {
+		s.releaseAwaited()
+	} else {
+		s.interruptAwaited()
+	}
+}
+
+// releaseAwaited passes on the responses whose changes the copy has.
+func (s *Shard) releaseAwaited() {
+	s.awaited = slices.DeleteFunc(s.awaited, func(a awaited) bool {
+		if !s.copy.Seen.Has(a.response.Dot) {
+			return false
+		}
+		a.reply(a.response)
+		return true
+	})
+}
+
+// interruptAwaited has all callers that wait for changes ask again.
+func (s *Shard) interruptAwaited() {
+	for _, a := range s.awaited {
+		a.reply(message.Response{Status: message.Interrupted})
+	}
+	s.awaited = nil
+}

@@ -1,0 +1,191 @@
+package replication
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
+)
+
+// Ledger is a member's list of the others that have files of the map, for all its shards. A claimant judges saved copies by the ledgers
+// of the members that answer; see package holders. A member without a disk keeps one too, since it may have to judge their copies.
+//
+// The list changes in these ways, and the driver saves it after each:
+//
+//   - A reachable member with a disk is added, and is marked as alone if it is the only one.
+//   - When all shards are complete and placed, the absent members fall behind, and the marks are brought up to date.
+//   - The driver gives up an absent member that will not return with its files. That member is removed once it is behind, too.
+//
+// The zero value is an empty ledger. It is not safe for concurrent use.
+type Ledger struct {
+	list holders.List
+	// absentSince has the holders that are not reachable, by disk.
+	absentSince map[uint64]time.Time
+}
+
+// Holders returns a copy of the list.
+func (l *Ledger) Holders() holders.List { return slices.Clone(l.list) }
+
+// Absent returns the holders that are not reachable.
+func (l *Ledger) Absent() holders.List { return l.list.Where(l.isAbsent) }
+
+// AbsentSince returns since when the holder of a disk has not been reachable.
+func (l *Ledger) AbsentSince(disk uint64) (_ time.Time, isAbsent bool) {
+	since, isAbsent := l.absentSince[disk]
+	return since, isAbsent
+}
+
+func (l *Ledger) isAbsent(h holders.Holder) bool {
+	_, is := l.absentSince[h.Disk]
+	return is
+}
+
+// noteAbsent notes that the holder of a disk is not reachable, unless that is known.
+func (l *Ledger) noteAbsent(disk uint64, now time.Time) {
+	if l.absentSince == nil {
+		l.absentSince = map[uint64]time.Time{}
+	}
+	if _, isKnown := l.absentSince[disk]; !isKnown {
+		l.absentSince[disk] = now
+	}
+}
+
+// Restore takes the list that an earlier run has saved. If this member's files were found damaged or copied, former describes them
+// as they were, and otherwise it is zero. Those files may have had writes that nobody else has, and will not return.
+func (l *Ledger) Restore(saved holders.List, former holders.Holder, now time.Time) {
+	if former.Disk != 0 {
+		former.Alone, former.GivenUp = !saved.HasCurrent(), true
+		saved.Add(former)
+	}
+	for i := range saved {
+		saved[i].Unseen = true
+		l.noteAbsent(saved[i].Disk, now)
+	}
+	l.list = saved
+}
+
+// Adopt adds absent holders that this member has only heard of, so that it can name them, and tell when they are given up. ownDisk is
+// the number of its own files.
+func (l *Ledger) Adopt(absent holders.List, ownDisk uint64, now time.Time) {
+	for _, h := range absent {
+		if l.list.Find(h.Disk) == nil && h.Disk != ownDisk {
+			l.list = append(l.list, h)
+			l.noteAbsent(h.Disk, now)
+		}
+	}
+}
+
+// NoteView brings the list up to date with the reachable members. nameOf returns the name of a member, or "" if it is unknown.
+func (l *Ledger) NoteView(v *View, nameOf func(member.NodeID) string, now time.Time) {
+	var present []uint64
+	for _, run := range v.peerRuns() {
+		status := v.Statuses[run]
+		present = append(present, status.Disk)
+		l.notePresent(status, nameOf)
+	}
+	for _, h := range l.list {
+		if slices.Contains(present, h.Disk) {
+			delete(l.absentSince, h.Disk)
+		} else {
+			l.noteAbsent(h.Disk, now)
+		}
+	}
+	// If this member crashes, the only other holder goes on alone. A member that stops decides that in NoteStop.
+	others := l.list.Where(func(h holders.Holder) bool { return !h.Behind })
+	if len(others) == 1 && v.Self.Phase < place.Draining {
+		l.list.Find(others[0].Disk).Alone = true
+	}
+}
+
+// notePresent adds or renews the entry of a reachable member.
+func (l *Ledger) notePresent(status place.Status, nameOf func(member.NodeID) string) {
+	for i := range l.list {
+		h := &l.list[i]
+		if h.ID == status.ID && h.Disk != status.Disk { // the member is back without these files
+			h.GivenUp = true
+		}
+	}
+	known := l.list.Find(status.Disk)
+	takesData := status.Disk != 0 && status.Phase >= place.Copying
+	if known == nil {
+		if !takesData {
+			return
+		}
+		l.list = append(l.list, holders.Holder{})
+		known = &l.list[len(l.list)-1]
+	}
+	*known = holders.Holder{Disk: status.Disk, ID: status.ID, Epoch: status.Epoch, Zone: status.Zone, Name: known.Name, Alone: known.Alone}
+	if name := nameOf(status.ID); name != "" {
+		known.Name = name
+	}
+}
+
+// GiveUp ends the wait for an absent holder, and reports whether it has. It does nothing if the holder's entry has changed since the
+// driver has read it.
+func (l *Ledger) GiveUp(absent holders.Holder) bool {
+	known := l.list.Find(absent.Disk)
+	if known == nil || *known != absent {
+		return false
+	}
+	known.GivenUp = true
+	return true
+}
+
+// IsOutdated reports whether [Ledger.GoOn] would change the list.
+func (l *Ledger) IsOutdated(v *View) bool { return !slices.Equal(l.list, l.goneOn(v)) }
+
+// GoOn notes that all shards are complete and placed among the members of a view, so the absent holders have nothing that those lack. It
+// returns the holders that it has removed, because they were given up.
+func (l *Ledger) GoOn(v *View) (removed holders.List) {
+	removed = l.list.Where(func(h holders.Holder) bool { return h.GivenUp })
+	l.list = l.goneOn(v)
+	for _, h := range removed {
+		delete(l.absentSince, h.Disk)
+	}
+	return removed
+}
+
+// goneOn returns the list for a map that has all its shards without the absent members.
+func (l *Ledger) goneOn(v *View) holders.List {
+	next := l.list.Where(holders.Holder.IsAwaited)
+	present := len(next) - len(next.Where(l.isAbsent))
+	mayBeLeftAlone := present == 1 || v.isPair
+	for i := range next {
+		h := &next[i]
+		h.Behind = l.isAbsent(*h)
+		h.Alone = !h.Behind && mayBeLeftAlone
+	}
+	return next
+}
+
+// NoteStop notes who goes on without this member, which is about to be gone. If just one of them has a working disk, that one may
+// acknowledge writes alone.
+//
+// If members go on without any working disk, they cannot save who joins them later. Any holder may then get a later state, even one that is
+// absent now. NoteStop returns them all in that case, and the driver must pass them to [Shard.NoteHolders] for each shard.
+func (l *Ledger) NoteStop(v *View) (mayGetMore []uint64) {
+	var working []uint64
+	goesOn := false
+	for _, status := range v.Statuses { //purity:ok the disks are used only if there is one
+		if status.Phase != place.Serving {
+			continue
+		}
+		goesOn = true
+		if status.Disk != 0 && status.Health == place.Working {
+			working = append(working, status.Disk)
+		}
+	}
+	for i := range l.list {
+		h := &l.list[i]
+		switch {
+		case len(working) == 1 && h.Disk == working[0]:
+			h.Alone = true
+		case len(working) == 0 && goesOn && h.IsAwaited():
+			h.Alone = true
+			mayGetMore = append(mayGetMore, h.Disk)
+		}
+	}
+	return mayGetMore
+}
