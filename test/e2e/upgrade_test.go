@@ -26,15 +26,17 @@ import (
 // TestRollingUpgrade replaces the agents of the last release with the current build,
 // one after the other, and then downgrades them the same way. The running agents read, write,
 // delete, send events and query each other all the time, whatever their release, and no
-// data or service is lost. The ring key is replaced while both releases run, by an agent
-// of each, and once more before the way back.
+// data or service is lost. They also hold a sharded map, which is written before each restart.
+// The ring key is replaced while both releases run, by an agent of each, and once more before
+// the way back.
 func TestRollingUpgrade(t *testing.T) {
 	old, plans := lastRelease(t), keyed(t, 3)
 	for i := range plans {
 		plans[i].program, plans[i].bind, plans[i].web = old, ports.Addr(t), ports.Addr(t)
+		plans[i].more = append(plans[i].more, "--map", "carts")
 	}
 	f := fleet{t: t, agents: cluster(t, plans), facts: make(map[string]string), meta: make(map[string]map[string]string)}
-	f.judge = newJudge(t, f.agents)
+	f.judge, f.carts = newJudge(t, f.agents), make(map[string]string)
 	for _, a := range f.agents {
 		f.answer(a)
 	}
@@ -90,6 +92,7 @@ type fleet struct {
 	agents []*agent
 	phase  int
 	judge  *judge
+	carts  map[string]string // the keys of the sharded map
 
 	mu    sync.Mutex
 	facts map[string]string            // shared ones, by key
@@ -105,6 +108,7 @@ func (f *fleet) replace(i int, program, what string) {
 	t.Helper()
 	f.phase++
 	f.changeHands()
+	f.writeMap()
 	gone := f.agents[i]
 	stay := others(f.agents, gone)
 	f.steps = 0
@@ -128,6 +132,7 @@ func (f *fleet) replace(i int, program, what string) {
 	await(t, patience, "all are alive", agree(alive(f.agents...), f.agents...))
 	rest()
 	await(t, patience, "nothing is lost", f.whole)
+	f.checkMap()
 	f.judge.look()
 	for _, a := range stay {
 		await(t, patience, a.plan.name+" has each event once", func() error {
@@ -138,6 +143,58 @@ func (f *fleet) replace(i int, program, what string) {
 		})
 	}
 	t.Logf("%s: %s %s; the others took %d steps", what, p.name, how, f.steps)
+}
+
+// awaitMap waits until each agent sees the map settled on all agents.
+func (f *fleet) awaitMap() {
+	f.t.Helper()
+	for _, a := range f.agents {
+		await(f.t, patience, "the map is settled at "+a.plan.name, func() error {
+			status, err := ask(func(ctx context.Context) (api.MapStatus, error) { return a.MapStatus(ctx, "carts") })
+			if err == nil && (!status.Settled || status.FewestCopies != len(f.agents)) {
+				err = fmt.Errorf("%s, with %d copies", status.Summary, status.FewestCopies)
+			}
+			return err
+		})
+	}
+}
+
+// writeMap makes each agent add keys to the map, and overwrite and delete keys of the phase before. There are enough
+// keys that each agent owns some.
+func (f *fleet) writeMap() {
+	t := f.t
+	t.Helper()
+	f.awaitMap()
+	for n := range 30 {
+		carts, value := f.agents[n%len(f.agents)].Map("carts"), fmt.Sprint("phase ", f.phase)
+		added, earlier := fmt.Sprint(f.phase, "/", n), fmt.Sprint(f.phase-1, "/", n)
+		for _, key := range []string{added, earlier} {
+			_, err := carts.Put(t.Context(), key, []byte(value), client.MapTerms{})
+			must(t, err)
+			f.carts[key] = value
+		}
+		if n%2 == 0 {
+			must(t, carts.Delete(t.Context(), earlier, client.MapTerms{}))
+			delete(f.carts, earlier)
+		}
+	}
+}
+
+// checkMap checks that each agent lists exactly the keys of the map that were written and not deleted.
+func (f *fleet) checkMap() {
+	t := f.t
+	t.Helper()
+	f.awaitMap()
+	for _, a := range f.agents {
+		got := make(map[string]string)
+		for e, err := range a.Map("carts").All(t.Context(), "") {
+			must(t, err)
+			got[string(e.Key)] = string(e.Value)
+		}
+		if !maps.Equal(got, f.carts) {
+			t.Errorf("phase %d: %s lists the map as %v, want %v", f.phase, a.plan.name, got, f.carts)
+		}
+	}
 }
 
 // offer registers one more instance of a service at an agent.
