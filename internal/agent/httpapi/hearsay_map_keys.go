@@ -25,6 +25,8 @@ const (
 	mapKeysPath = mapPath + "keys"
 	mapKeyPath  = mapKeysPath + "/{key}" // the key may have slashes
 
+	mapBackupPath, mapRestorePath = mapPath + "backup", mapPath + "restore"
+
 	// mapPatience is how long a request waits for the owner of a key. That is enough for a crashed owner to be replaced on a LAN,
 	// and lets the error reach a command before its default timeout.
 	mapPatience = 10 * time.Second
@@ -46,8 +48,8 @@ func (s *Server) mapKeyEndpoints() []endpoint {
 		{"PUT", mapKeyPath, s.onMap(h.put), mapWrite, ownState, "Set a key of a map to the body, if If-Match and If-None-Match hold", "ttl", anyBytes, struct{}{}},
 		{"DELETE", mapKeyPath, s.onMap(h.delete), mapWrite, ownState, "Delete a key of a map, if If-Match and If-None-Match hold", "", nil, struct{}{}},
 		{"GET", mapKeysPath, s.onMap(h.list), mapRead, ownState, "The keys and values of a map as JSON lines, of which the last says whether they are complete", "prefix keys-only", nil, nil},
-		{"GET", mapPath + "backup", s.onMap(h.backup), mapRead, ownState, "A backup of a map, in the format of package shard", "", nil, nil},
-		{"PUT", mapPath + "restore", s.onMap(h.restore), mapWrite, ownState, "Write the keys of the backup in the body to a map", "", anyBytes, struct{}{}},
+		{"GET", mapBackupPath, s.onMap(h.backup), mapRead, ownState, "A backup of a map, in the format of package shard", "", nil, nil},
+		{"PUT", mapRestorePath, s.onMap(h.restore), mapWrite, ownState, "Write the keys of the backup in the body to a map", "", anyBytes, struct{}{}},
 	}
 }
 

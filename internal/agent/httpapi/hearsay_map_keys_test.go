@@ -159,6 +159,12 @@ func TestABadRequestForAMapChangesNothing(t *testing.T) {
 		}
 		a.want(400, "GET", "keys?prefix=100%", "")
 		a.want(400, "GET", "keys?prefx=k", "")
+		a.want(400, "PUT", "keys/k", "new", "Content-Range", "bytes 0-2/10")
+		a.want(415, "PUT", "keys/k", "new", "Content-Encoding", "gzip")
+		a.want(415, "PUT", "keys/k", "new", "Content-Encoding", "identity, br")
+		a.want(200, "PUT", "keys/plain", "new", "Content-Encoding", "identity")
+		a.want(400, "PUT", "restore", "no backup", "Content-Encoding", "gzip")
+		a.want(415, "PUT", "restore", "no backup", "Content-Encoding", "br")
 		a.want(413, "PUT", "keys/k", largest+"x")
 		a.has("k", largest)
 		a.want(200, "PUT", "keys/k?ttl=7d", "new")

@@ -137,6 +137,9 @@ func (s *Server) handle(e *endpoint, w http.ResponseWriter, r *http.Request) err
 	if err := s.checkPlaces(e, r, q); err != nil {
 		return err
 	}
+	if err := checkRawBody(e, w, r); err != nil {
+		return err
+	}
 	if q.Has("pretty") && isConsul(r.URL.Path) {
 		w = prettyWriter{w}
 	}
