@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -86,7 +87,42 @@ func (a *mapAgent) want(status int, method, path, body string, header ...string)
 	if a.server.ServeHTTP(w, r); w.Code != status {
 		a.t.Errorf("%s %.80s %q: %d %.300s, want %d", method, path, header, w.Code, w.Body, status)
 	}
+	a.checkDocumented(r, w)
 	return w
+}
+
+// checkDocumented fails unless the OpenAPI document has the conditions of a request, and the status, type and ETag of its response.
+func (a *mapAgent) checkDocumented(r *http.Request, w *httptest.ResponseRecorder) {
+	a.t.Helper()
+	type parameter struct{ Name, In string }
+	var document struct {
+		Paths map[string]map[string]struct {
+			Parameters []parameter
+			Responses  map[string]struct{ Content, Headers map[string]struct{} }
+		}
+	}
+	check(a.t, json.Unmarshal(a.server.openAPI(), &document))
+	kind, _, hasKey := strings.Cut(strings.TrimPrefix(r.URL.Path, api.MapsPath+"m/"), "/")
+	path := mapPath + kind
+	if hasKey {
+		path = mapKeyPath
+	}
+	operation, isServed := document.Paths[path][strings.ToLower(r.Method)]
+	if !isServed {
+		return
+	}
+	for _, name := range []string{"If-Match", "If-None-Match"} {
+		if r.Header[name] != nil && !slices.Contains(operation.Parameters, parameter{name, "header"}) {
+			a.t.Errorf("%s %s: the document lacks %s", r.Method, path, name)
+		}
+	}
+	response, hasStatus := operation.Responses[strconv.Itoa(w.Code)]
+	contentType, _, _ := strings.Cut(w.Header().Get("Content-Type"), ";")
+	_, hasType := response.Content[contentType]
+	_, hasETag := response.Headers["ETag"]
+	if !hasStatus || hasType != (w.Body.Len() > 0) || hasETag != (w.Header().Get("ETag") != "") {
+		a.t.Errorf("%s %s: %d with %v is documented as %+v", r.Method, path, w.Code, w.Header(), response)
+	}
 }
 
 func (a *mapAgent) put(key, value string) (etag string) {

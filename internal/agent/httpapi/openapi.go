@@ -65,15 +65,25 @@ func operation(e *endpoint, schemas schemas) object {
 	if e.answer != nil {
 		good["content"] = object{"application/json": object{"schema": schemas.of(reflect.TypeOf(e.answer))}}
 	}
-	out := object{"summary": e.about, "x-permission": e.needs.about, "parameters": parameters, "responses": object{
+	responses := object{
 		"200": good, "default": object{"description": "An error. For Consul's endpoints it is one line of text, otherwise an object with error and reason"},
-	}}
+	}
+	if e.path == mapKeyPath {
+		parameters = append(parameters, conditionalHeaders...)
+	}
+	describeMapResponses(e, responses, schemas)
+	out := object{"summary": e.about, "x-permission": e.needs.about, "parameters": parameters, "responses": responses}
 	if _, raw := e.body.(rawBody); raw {
-		out["requestBody"] = object{"content": object{"application/octet-stream": object{"schema": object{"type": "string", "format": "binary"}}}}
+		out["requestBody"] = object{"content": binaryContent()}
 	} else if e.body != nil {
 		out["requestBody"] = object{"required": true, "content": object{"application/json": object{"schema": schemas.of(reflect.TypeOf(e.body))}}}
 	}
 	return out
+}
+
+// binaryContent describes a body of any bytes.
+func binaryContent() object {
+	return object{"application/octet-stream": object{"schema": object{"type": "string", "format": "binary"}}}
 }
 
 // schemas describe named types.
