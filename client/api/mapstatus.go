@@ -10,6 +10,7 @@ type MapStatus struct {
 	// Partial is set if a running member has not reported. The numbers below then lack its part, and are 0 if no member has.
 	Partial bool `json:"partial"`
 
+	OfAgents       bool    `json:"of_agents"` // otherwise programs hold the map
 	Cache          bool    `json:"cache"`
 	Copies         int     `json:"copies"`        // that each key should have
 	FewestCopies   int     `json:"fewest_copies"` // the least number of running copies of an available shard

@@ -21,8 +21,8 @@ type kvCmd struct {
 	Delete  kvDeleteCmd  `cmd:"" help:"Delete a key, or all keys with a given prefix."`
 	List    kvListCmd    `cmd:"" help:"List keys and values."`
 	Watch   kvWatchCmd   `cmd:"" help:"Print the values of keys, and then each change, until interrupted."`
-	History kvHistoryCmd `cmd:"" help:"List the changes of a key, with their writers."`
-	Undo    kvUndoCmd    `cmd:"" help:"Bring back the previous value of a key, also after a deletion."`
+	History kvHistoryCmd `cmd:"" help:"List the changes of a key or a folder, with their writers."`
+	Undo    kvUndoCmd    `cmd:"" help:"Bring back the previous value of a key, or the keys of a deleted folder."`
 	Export  kvExportCmd  `cmd:"" help:"Print keys and values in Consul's format."`
 	Import  kvImportCmd  `cmd:"" help:"Import keys and values that were exported from hearsay or Consul."`
 	Backup  kvBackupCmd  `cmd:"" help:"Save a backup of the KV store, external nodes and tokens."`

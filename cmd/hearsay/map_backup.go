@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
 	"github.com/hearsay-gossip/hearsay/internal/command/spool"
 	"github.com/hearsay-gossip/hearsay/shard"
@@ -68,16 +69,14 @@ func piped(write func(io.Writer) error) io.ReadCloser {
 	return r
 }
 
-// warnOfMaps names the maps that a backup of the KV store leaves out, if the agent tells.
-func warnOfMaps(t *terminal, c *connection) {
-	all, _ := ask(quietly(t), c, method((*client.Client).MapStatuses))
-	var names []string
+// durableMaps returns the names of the maps that a backup of the agents must include.
+func durableMaps(all []api.MapStatus) (names []string) {
 	for i := range all {
-		names = append(names, all[i].Name)
+		if all[i].OfAgents && !all[i].Cache {
+			names = append(names, all[i].Name)
+		}
 	}
-	if len(names) > 0 {
-		t.warnf(`the backup holds no sharded maps; save %s with "hearsay map backup", or in their programs`, strings.Join(names, ", "))
-	}
+	return names
 }
 
 type mapRestoreCmd struct {

@@ -18,9 +18,11 @@ import (
 )
 
 type mapStatusCmd struct {
-	reading
-	Name string `arg:"" optional:"" help:"Name of the map (default: all maps)."`
-	Wait bool   `help:"Wait until the map exists and is settled. If --timeout is given, fail after that time."`
+	localConnection
+	JSON    bool   `name:"json" xor:"output" help:"Print JSON."`
+	Durable bool   `xor:"output" help:"Print only the names of the maps that agents hold and that are not caches, one per line. These need \"map backup\"."`
+	Name    string `arg:"" optional:"" help:"Name of the map (default: all maps)."`
+	Wait    bool   `help:"Wait until the map exists and is settled. If --timeout is given, fail after that time."`
 
 	isBounded bool // --timeout is on the command line
 }
@@ -43,13 +45,18 @@ func (c *mapStatusCmd) AfterApply(parsed *kong.Context) error {
 
 func (c *mapStatusCmd) Run(t *terminal) error {
 	read := func(t *terminal) ([]api.MapStatus, error) { return ask(t, &c.connection, c.read) }
-	if c.Wait {
+	switch {
+	case c.Wait:
 		read = c.awaitSettled
+	case c.Durable: // a backup must not miss a map
+		read = func(t *terminal) ([]api.MapStatus, error) { return ask(t, &c.connection, c.readWhole) }
 	}
 	all, err := read(t)
 	switch {
 	case err != nil:
 		return err
+	case c.Durable:
+		return printKeys(t, durableMaps(all))
 	case c.JSON && c.Name != "":
 		return printJSON(t.stdout, all[0])
 	case c.JSON:

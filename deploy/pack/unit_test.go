@@ -3,6 +3,7 @@
 package pack
 
 import (
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -51,6 +52,46 @@ func TestAFirstStartThatCannotWriteLeavesNoEmptyToken(t *testing.T) {
 		must(t, os.Remove(filepath.Join(dir, target)))
 		if start("chown() { false; }; ") == "" {
 			t.Errorf("%s: a chown that fails removes the token", target)
+		}
+	}
+}
+
+func TestTheTimerKeepsTwoFilesOfEachMapAndFailsWithoutOne(t *testing.T) {
+	unit, err := os.ReadFile(filepath.Join("files", "hearsay-backup.service"))
+	must(t, err)
+	line := regexp.MustCompile(`(?ms)^ExecStart=\S+ -c '(.*?)'$`).FindSubmatch(unit)
+	if line == nil {
+		t.Fatal("the unit runs no script")
+	}
+	// These stand in for the programs. A file has the arguments that have written it.
+	const programs = `date() { echo "$NOW"; }
+		hearsay() {
+			case "$*" in
+			*"$BROKEN"*) return 1 ;;
+			"map status"*) echo carts; echo users ;;
+			*) for word; do case $word in *.gz) echo "$*" >"$word" ;; esac; done ;;
+			esac
+		}
+	`
+	script := programs + strings.NewReplacer("$$", "$", "%%", "%", "\\\n", " ", "/usr/bin/", "").Replace(string(line[1]))
+	dir := t.TempDir()
+	for _, night := range []struct{ now, broken, maps string }{
+		{"1Z", "nothing", "carts/1Z.gz users/1Z.gz"},
+		{"2Z", "nothing", "carts/1Z.gz carts/2Z.gz users/1Z.gz users/2Z.gz"},
+		{"3Z", "backup carts", "carts/1Z.gz carts/2Z.gz users/2Z.gz users/3Z.gz"},
+		{"4Z", "status", "carts/1Z.gz carts/2Z.gz users/2Z.gz users/3Z.gz"},
+		{"5Z", "nothing", "carts/2Z.gz carts/5Z.gz users/3Z.gz users/5Z.gz"},
+	} {
+		cmd := exec.Command("sh", "-c", script)
+		cmd.Env = append(os.Environ(), "STATE_DIRECTORY="+dir, "NEXT_WITHIN=26h", "NOW="+night.now, "BROKEN="+night.broken)
+		said, errRun := cmd.CombinedOutput()
+		saved, err := os.ReadFile(filepath.Join(dir, night.now+".json.gz"))
+		must(t, err)
+		maps, err := fs.Glob(os.DirFS(filepath.Join(dir, "maps")), "*/*")
+		must(t, err)
+		isWhole := night.broken == "nothing"
+		if (errRun == nil) != isWhole || strings.Contains(string(saved), "--next-within 26h") != isWhole || strings.Join(maps, " ") != night.maps {
+			t.Errorf("%+v: %v, %q; the maps are %v, and the KV store was saved with %s", night, errRun, said, maps, saved)
 		}
 	}
 }

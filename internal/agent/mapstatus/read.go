@@ -85,7 +85,7 @@ func stoppedHolders(node *hearsay.Node) map[string][]holder {
 			runningFolder = folder
 			delete(all, held.Map)
 		case isExpectedBack(node, &m):
-			all[held.Map] = append(all[held.Map], holder{Member: m})
+			all[held.Map] = append(all[held.Map], holder{Member: m, card: sharding.Card{Agent: held.Agent}})
 		}
 	}
 	return all
@@ -149,7 +149,7 @@ func (r Reader) holders() map[string][]holder {
 		}
 	}
 	for _, own := range append(owns, door.Inside.MapStatuses(r.Node)...) {
-		setOwn(own.Name, holder{Member: r.Node.Self(), card: sharding.Card{Phase: own.Phase}, status: &own})
+		setOwn(own.Name, holder{Member: r.Node.Self(), card: sharding.Card{Phase: own.Phase, Agent: true, Cache: own.Cache}, status: &own})
 	}
 	if r.NotHeld != nil { // last, so that a map which fails meanwhile is not missed
 		for name, cause := range r.NotHeld() {

@@ -32,7 +32,7 @@ var phaseNames = [...]string{
 // summarize puts the answers of a map's holders together. It does no I/O.
 func summarize(name string, holders []holder, lookup func(member.NodeID) (hearsay.Member, bool), sees func(name string) bool) api.MapStatus {
 	slices.SortFunc(holders, func(a, b holder) int { return strings.Compare(a.Name, b.Name) })
-	out := api.MapStatus{Name: name, Problems: problemsOf(name, holders)}
+	out := api.MapStatus{Name: name, Cache: isCache(holders), Problems: problemsOf(name, holders)}
 	moving, unavailable := map[int]bool{}, map[int]bool{}
 	for s := range statuses(holders) {
 		for _, shard := range s.Unavailable {
@@ -42,6 +42,7 @@ func summarize(name string, holders []holder, lookup func(member.NodeID) (hearsa
 	for i := range holders {
 		h := &holders[i]
 		m := rowOf(h)
+		out.OfAgents = out.OfAgents || h.card.Agent
 		out.Partial = out.Partial || h.isSilent()
 		if s := h.status; s != nil {
 			add(&out, s)
@@ -65,6 +66,18 @@ func summarize(name string, holders []holder, lookup func(member.NodeID) (hearsa
 	return out
 }
 
+// isCache reports whether all members that have said so hold a map as a cache. One that has stopped with files has said otherwise.
+func isCache(holders []holder) (is bool) {
+	for i := range holders {
+		h := &holders[i]
+		if h.failure == "" && !h.card.Cache {
+			return false
+		}
+		is = is || h.card.Cache
+	}
+	return is
+}
+
 func statuses(holders []holder) func(yield func(*sharding.Status) bool) {
 	return func(yield func(*sharding.Status) bool) {
 		for i := range holders {
@@ -76,7 +89,6 @@ func statuses(holders []holder) func(yield func(*sharding.Status) bool) {
 }
 
 func add(out *api.MapStatus, s *sharding.Status) {
-	out.Cache = s.Cache
 	out.Shards, out.Copies = max(out.Shards, s.Shards), max(out.Copies, s.Copies)
 	out.Keys += s.OwnedKeys
 	out.Bytes += s.Bytes

@@ -6,14 +6,17 @@ import "github.com/hearsay-gossip/hearsay/member"
 type Card struct {
 	Epoch uint64
 	Phase Phase
+	Agent bool
+	Cache bool
 }
 
 // HolderFact has those fields of a fact in [Namespace] that nodes outside the map read. The fact says that a member has keys of the
 // map. Unlike a card, it stays when the member leaves.
 type HolderFact struct {
-	Map  string
-	ID   member.NodeID
-	Disk uint64 // 0 if the member has no files
+	Map   string
+	ID    member.NodeID
+	Disk  uint64 // 0 if the member has no files
+	Agent bool
 }
 
 // Phase is how far a member has come. It has the numbers of the map's protocol.
