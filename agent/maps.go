@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
+	"github.com/hearsay-gossip/hearsay/internal/agent/mapstatus"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
@@ -19,6 +20,11 @@ func (c *Config) validateMaps() error {
 func (a *Agent) startMaps() {
 	held, _ := maps.ParseAll(a.cfg.Maps) // they are valid
 	a.maps = maps.Start(a.node, held)
+	a.mapStatus = mapstatus.Reader{Node: a.node, Opening: a.maps.Opening, NotHeld: a.mapsNotHeld}
+	for _, one := range held {
+		a.mapStatus.Shares = append(a.mapStatus.Shares, mapstatus.Share{Name: one.Name, Cache: one.Cache})
+	}
+	a.mapStatus.Answer(a.ctx)
 }
 
 // mapsNotHeld returns why the agent does not hold some maps of its settings, by their names.

@@ -3,12 +3,15 @@ package api
 // MapStatus is the state of a sharded map, as its members report it. It has none of the map's keys.
 type MapStatus struct {
 	Name string `json:"name"`
-	// Settled is set if all running members serve, and all shards are available and where they belong. The map may still have problems.
+	// Settled is set if all running members have opened the map and serve, and all shards are available and where they belong. The map may still have problems.
 	Settled bool `json:"settled"`
 	// Summary says in a few words how far the map is, such as "settled" or "37 of 256 shards are moving".
 	Summary string `json:"summary"`
-	// Partial is set if a running member has not reported. The numbers below then lack its part, and are 0 if no member has.
+	// Partial is set if a running member has not reported, or some shards have no owner. The numbers below then lack a part.
 	Partial bool `json:"partial"`
+	// Uncounted is set if no member has reported an available shard. Keys, FewestCopies and CallsPerSecond are then unknown. If Shards
+	// is 0, no member has reported at all, and the other numbers are unknown too.
+	Uncounted bool `json:"uncounted"`
 
 	OfAgents       bool    `json:"of_agents"` // otherwise programs hold the map
 	Cache          bool    `json:"cache"`
@@ -33,8 +36,8 @@ type MapMember struct {
 	ID   string `json:"id"`
 	Zone string `json:"zone,omitempty"`
 	// State is "starting", "copying", "serving", "draining" or "leaving" for a member that has the map open. Otherwise it is "silent" if
-	// the member has not answered, "dead", or "stopped" if it has stopped with copies on its disk. It is "unopened" if its
-	// node runs, but has closed the map or has not joined it yet.
+	// the member has not answered, "dead", or "stopped" if it has stopped with copies on its disk. If its node runs, it is
+	// "opening" until the member has joined the map, and "unopened" if it has closed the map or no longer opens it.
 	State string `json:"state"`
 	// Reported is set if the member has sent the numbers below.
 	Reported bool `json:"reported"`

@@ -29,7 +29,7 @@ type mapStatusCmd struct {
 
 // Help is shown below the line of the command.
 func (mapStatusCmd) Help() string {
-	return "A map is settled when all its running members serve, and all its shards are available and where they belong.\n\n" +
+	return "A map is settled when all its running members have opened it and serve, and all its shards are available and where they belong.\n\n" +
 		"KEYS and MEMORY count all copies that a member has. OWNS is the number of shards whose calls it serves, and MOVING " +
 		"that of the shards which it waits for, or still has to hand over."
 }
@@ -80,7 +80,10 @@ func (c *mapStatusCmd) read(ctx context.Context, cl *client.Client) ([]api.MapSt
 		return cl.MapStatuses(ctx)
 	}
 	one, err := cl.MapStatus(ctx, c.Name)
-	return []api.MapStatus{one}, err
+	if err != nil {
+		return nil, err
+	}
+	return []api.MapStatus{one}, nil
 }
 
 // awaitSettled asks until the maps are settled, and says on standard error what it waits for.
@@ -104,6 +107,8 @@ func (c *mapStatusCmd) awaitSettled(t *terminal) ([]api.MapStatus, error) {
 			return nil, fmt.Errorf("not settled: %s", last)
 		case err != nil && !mayPass(err):
 			return nil, err
+		case err != nil && obstacle != "":
+			obstacle += "; " + err.Error()
 		case err != nil:
 			obstacle = err.Error()
 		}
@@ -117,16 +122,18 @@ func (c *mapStatusCmd) awaitSettled(t *terminal) ([]api.MapStatus, error) {
 
 var errMapsIncomplete = errors.New("the agent may not know all members yet")
 
-// readWhole is read for an agent that knows its cluster. Another could call a map settled of which it knows only a part.
+// readWhole is read for an agent that knows its cluster. Another could call a map settled of which it knows only a part, so
+// its statuses come with errMapsIncomplete.
 func (c *mapStatusCmd) readWhole(ctx context.Context, cl *client.Client) ([]api.MapStatus, error) {
 	_, problem, err := cl.MembersChecked(ctx)
-	if err == nil && problem != "" {
-		err = errMapsIncomplete
-	}
 	if err != nil {
 		return nil, err
 	}
-	return c.read(ctx, cl)
+	all, err := c.read(ctx, cl)
+	if problem != "" {
+		err = errMapsIncomplete
+	}
+	return all, err
 }
 
 // mayPass reports whether an error is one of an agent or a map that is still starting.
@@ -153,10 +160,20 @@ func unsettled(all []api.MapStatus) string {
 	var texts []string
 	for i := range all {
 		if m := &all[i]; !m.Settled {
-			texts = append(texts, m.Name+": "+m.Summary)
+			texts = append(texts, m.Name+": "+m.Summary+whyUnavailable(m))
 		}
 	}
 	return strings.Join(texts, "; ")
+}
+
+// whyUnavailable returns a remark on whom the keys of a map wait for, or "".
+func whyUnavailable(m *api.MapStatus) string {
+	for _, p := range m.Problems {
+		if p.Code == api.ProblemMapUnavailable {
+			return " (" + p.Cause + ")"
+		}
+	}
+	return ""
 }
 
 func printMapStatus(t *terminal, m *api.MapStatus) error {
@@ -190,6 +207,9 @@ func printMapStatus(t *terminal, m *api.MapStatus) error {
 func mapFigures(m *api.MapStatus) string {
 	if m.Shards == 0 { // no member has reported
 		return ""
+	}
+	if m.Uncounted {
+		return "; the number of keys is unknown"
 	}
 	keys := counted(m.Keys, "key")
 	if m.Partial || m.Unavailable > 0 {

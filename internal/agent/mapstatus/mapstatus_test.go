@@ -30,6 +30,7 @@ type cluster struct {
 	*hearsaytest.Cluster
 	t    *testing.T
 	maps sync.Map // by node
+	late sync.Map // the nodes that do not open the map when they start
 }
 
 func withCluster(t *testing.T, holders int, disks bool, opts shard.Options[string], test func(t *testing.T, c *cluster)) {
@@ -41,7 +42,7 @@ func withCluster(t *testing.T, holders int, disks bool, opts shard.Options[strin
 			Nodes: viewers + holders, Disks: disks, Seed: testseed.Shift(uint64(0)),
 			Config: func(i int, cfg *hearsay.Config) { cfg.Zone = fmt.Sprint("z", i%3) },
 			Program: func(ctx context.Context, i int, node *hearsay.Node) {
-				if i < viewers {
+				if _, isLate := c.late.Load(i); i < viewers || isLate {
 					return
 				}
 				m, err := shard.Open(ctx, node, "carts", opts)
@@ -377,7 +378,7 @@ func TestAMapThatTheAgentStillReadsIsNotSettled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 1})
 		all := Reader{Node: c.Node(0), Opening: func() []string { return []string{"carts"} }}.All(t.Context(), everybody)
-		if len(all) != 1 || all[0].Settled || states(all[0]) != "n0 starting" {
+		if len(all) != 1 || all[0].Settled || !all[0].Uncounted || all[0].Members[0].Reported || states(all[0]) != "n0 opening" {
 			t.Errorf("%+v", all)
 		}
 	})
@@ -407,4 +408,56 @@ func TestTheStateOfAnAbsentMemberFollowsItsNode(t *testing.T) {
 			t.Errorf("%v: got %+v, want %s", state, rows, want)
 		}
 	}
+}
+
+// restartLate restarts a holder, which then does not open the map.
+func (c *cluster) restartLate(i int) {
+	c.late.Store(i, true)
+	if err := c.Stop(i); err != nil && !errors.Is(err, shard.ErrLastCopy) {
+		c.t.Fatal(err)
+	}
+	c.Restart(i)
+	time.Sleep(5 * time.Second)
+}
+
+func TestAMapIsNotSettledWhileARestartedMemberOpensIt(t *testing.T) {
+	for name, test := range map[string]struct {
+		agent          *Reader // nil for a program
+		atFirst, later string
+	}{
+		"a program":                         {nil, "opening", "unopened"},
+		"an agent that reads its files":     {&Reader{Shares: []Share{{Name: "carts"}}}, "opening", "opening"},
+		"an agent that has dropped the map": {&Reader{Shares: []Share{{Name: "other"}}}, "unopened", "unopened"},
+		"an agent that has failed": {
+			&Reader{Shares: []Share{{Name: "carts"}}, NotHeld: func() map[string]string { return map[string]string{"carts": "no disk"} }},
+			"unopened", "unopened",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, 2, true, shard.Options[string]{}, func(t *testing.T, c *cluster) {
+				c.restartLate(4)
+				if test.agent != nil {
+					test.agent.Node = c.Node(4)
+					test.agent.Answer(t.Context())
+				}
+				for _, want := range []string{test.atFirst, test.later} {
+					if s := c.status(); states(s) != "n3 serving, n4 "+want || s.Settled != (want == "unopened") || s.Partial {
+						t.Errorf("want %s: %+v", want, s)
+					}
+					time.Sleep(openingMax + time.Minute)
+				}
+			})
+		})
+	}
+}
+
+func TestAMapWhoseMembersAreAllOpeningItHasUnavailableKeys(t *testing.T) {
+	withCluster(t, 1, true, shard.Options[string]{}, func(t *testing.T, c *cluster) {
+		c.fill(20, 10)
+		time.Sleep(10 * time.Second)
+		c.restartLate(3)
+		if s := c.status(); states(s) != "n3 opening" || s.Settled || !s.Uncounted || !strings.HasPrefix(s.Summary, "all keys are unavailable") {
+			t.Errorf("%+v", s)
+		}
+	})
 }

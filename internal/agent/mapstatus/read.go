@@ -1,7 +1,7 @@
 // Package mapstatus shows operators the sharded maps of a cluster, including those that only programs hold.
 //
 // The cards in the metadata say which members have which maps. The numbers change too often for gossip, so the agent asks those
-// members when somebody wants to know (read.go), and puts their answers together (summary.go).
+// members when somebody wants to know (read.go, opening.go), and puts their answers together (summary.go).
 package mapstatus
 
 import (
@@ -39,6 +39,8 @@ type holder struct {
 	hearsay.Member
 	card   sharding.Card
 	status *sharding.Status // nil unless it has answered
+	// isOpening is set if the member is on its way to its first card, as while it reads its files.
+	isOpening bool
 	// failure says why the agent itself does not hold a map of its settings. It is empty for all other holders.
 	failure string
 }
@@ -128,6 +130,8 @@ func downCause(name string, holders []holder) string {
 // Reader reads the maps of a node's cluster. Its methods show only the members whose names sees accepts.
 type Reader struct {
 	Node *hearsay.Node
+	// Shares are the maps in the agent's settings.
+	Shares []Share
 	// Opening returns the maps whose files the agent is still reading. It may be nil.
 	Opening func() []string
 	// NotHeld returns why the agent does not hold some maps of its settings, by their names. It may be nil.
@@ -139,22 +143,23 @@ type Reader struct {
 func (r Reader) holders() map[string][]holder {
 	all := holdersAmong(r.Node, r.Node.Members())
 	setOwn := func(name string, own holder) {
+		own.Member = r.Node.Self()
+		if i := slices.IndexFunc(r.Shares, func(s Share) bool { return s.Name == name }); i >= 0 && own.failure == "" {
+			own.card.Agent, own.card.Cache = true, r.Shares[i].Cache
+		}
 		others := slices.DeleteFunc(all[name], func(h holder) bool { return h.Self })
 		all[name] = append(others, own)
 	}
-	var owns []sharding.Status
 	if r.Opening != nil { // first, so that a map which opens meanwhile is not missed
 		for _, name := range r.Opening() {
-			owns = append(owns, sharding.Status{Name: name})
+			setOwn(name, holder{isOpening: true})
 		}
 	}
-	for _, own := range append(owns, door.Inside.MapStatuses(r.Node)...) {
-		setOwn(own.Name, holder{Member: r.Node.Self(), card: sharding.Card{Phase: own.Phase, Agent: true, Cache: own.Cache}, status: &own})
+	for _, own := range door.Inside.MapStatuses(r.Node) {
+		setOwn(own.Name, holder{card: sharding.Card{Phase: own.Phase, Cache: own.Cache}, status: &own})
 	}
-	if r.NotHeld != nil { // last, so that a map which fails meanwhile is not missed
-		for name, cause := range r.NotHeld() {
-			setOwn(name, holder{Member: r.Node.Self(), failure: cause})
-		}
+	for name, cause := range r.notHeld() { // last, so that a map which fails meanwhile is not missed
+		setOwn(name, holder{failure: cause})
 	}
 	for name, stopped := range stoppedHolders(r.Node) {
 		if !slices.ContainsFunc(all[name], func(h holder) bool { return h.Live() }) { // a running member names the absent ones itself
@@ -164,10 +169,24 @@ func (r Reader) holders() map[string][]holder {
 	return all
 }
 
+func (r Reader) notHeld() map[string]string {
+	if r.NotHeld == nil {
+		return nil
+	}
+	return r.NotHeld()
+}
+
 // All returns the status of each map, ordered by name. It leaves out a map of which sees accepts no member.
 func (r Reader) All(ctx context.Context, sees func(name string) bool) []api.MapStatus {
+	return r.read(ctx, func(string) bool { return true }, sees)
+}
+
+// read is All for the maps whose names wanted accepts.
+func (r Reader) read(ctx context.Context, wanted, sees func(name string) bool) []api.MapStatus {
 	all := r.holders()
+	maps.DeleteFunc(all, func(name string, _ []holder) bool { return !wanted(name) })
 	r.ask(ctx, all)
+	r.addOpening(ctx, all, wanted)
 	out := []api.MapStatus{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if status := summarize(name, all[name], r.Node.LookupID, sees); len(status.Members) > 0 {
@@ -179,20 +198,11 @@ func (r Reader) All(ctx context.Context, sees func(name string) bool) []api.MapS
 
 // One returns the status of a map. The error is [ErrUnknown].
 func (r Reader) One(ctx context.Context, name string, sees func(name string) bool) (api.MapStatus, error) {
-	holders, err := r.holdersOf(name, sees)
-	if err != nil {
-		return api.MapStatus{}, err
+	all := r.read(ctx, func(other string) bool { return other == name }, sees)
+	if len(all) == 0 {
+		return api.MapStatus{}, fmt.Errorf("%w %q", ErrUnknown, name)
 	}
-	r.ask(ctx, map[string][]holder{name: holders})
-	return summarize(name, holders, r.Node.LookupID, sees), nil
-}
-
-func (r Reader) holdersOf(name string, sees func(name string) bool) ([]holder, error) {
-	holders := r.holders()[name]
-	if !slices.ContainsFunc(holders, func(h holder) bool { return sees(h.Name) }) {
-		return nil, fmt.Errorf("%w %q", ErrUnknown, name)
-	}
-	return holders, nil
+	return all[0], nil
 }
 
 // ask sets the status of the holders that answer in time.
@@ -227,9 +237,9 @@ func (r Reader) request(ctx context.Context, to member.NodeID, topic string, pay
 
 // Locate returns the members that should have a key, as one member of the map sees it. Errors: [ErrUnknown], [ErrNoAnswer].
 func (r Reader) Locate(ctx context.Context, name, key string, sees func(name string) bool) (api.MapLocation, error) {
-	holders, err := r.holdersOf(name, sees)
-	if err != nil {
-		return api.MapLocation{}, err
+	holders := r.holders()[name]
+	if !slices.ContainsFunc(holders, func(h holder) bool { return sees(h.Name) }) {
+		return api.MapLocation{}, fmt.Errorf("%w %q", ErrUnknown, name)
 	}
 	holders = slices.DeleteFunc(holders, func(h holder) bool { return !h.Live() })
 	if len(holders) == 0 {

@@ -32,9 +32,17 @@ var phaseNames = [...]string{
 // summarize puts the answers of a map's holders together. It does no I/O.
 func summarize(name string, holders []holder, lookup func(member.NodeID) (hearsay.Member, bool), sees func(name string) bool) api.MapStatus {
 	slices.SortFunc(holders, func(a, b holder) int { return strings.Compare(a.Name, b.Name) })
+	isServed := slices.ContainsFunc(holders, func(h holder) bool { return h.Live() && h.phase() >= sharding.Serving })
+	for s := range statuses(holders) {
+		if isServed && s.Phase == sharding.Waiting { // it has yet to hear of the others
+			s.Unavailable = nil
+		}
+	}
 	out := api.MapStatus{Name: name, Cache: isCache(holders), Problems: problemsOf(name, holders)}
 	moving, unavailable := map[int]bool{}, map[int]bool{}
+	owned := 0
 	for s := range statuses(holders) {
+		owned += s.Owned
 		for _, shard := range s.Unavailable {
 			unavailable[shard] = true
 		}
@@ -56,6 +64,8 @@ func summarize(name string, holders []holder, lookup func(member.NodeID) (hearsa
 		out.Members = append(out.Members, m)
 	}
 	out.Moving, out.Unavailable = len(moving), len(unavailable)
+	out.Partial = out.Partial || owned < out.Shards
+	out.Uncounted = out.FewestCopies == 0
 	markBusy(out.Members, out.CallsPerSecond)
 	out.Summary, out.Settled = judge(&out, holders)
 	out.Members = withAbsent(out.Members, holders, lookup)
@@ -107,7 +117,7 @@ func (h *holder) phase() sharding.Phase {
 }
 
 // isSilent reports whether a member may run, but has given no sign of it.
-func (h *holder) isSilent() bool { return h.Live() && h.status == nil }
+func (h *holder) isSilent() bool { return h.Live() && h.status == nil && !h.isOpening }
 
 func rowOf(h *holder) api.MapMember {
 	m := api.MapMember{Name: h.Name, ID: h.ID.String(), Zone: h.Zone, State: phaseNames[h.phase()]}
@@ -122,6 +132,8 @@ func rowOf(h *holder) api.MapMember {
 		m.State = "stopped"
 	case h.isSilent():
 		m.State = "silent"
+	case h.isOpening:
+		m.State = "opening"
 	}
 	return m
 }
@@ -141,7 +153,7 @@ func markBusy(members []api.MapMember, total float64) {
 
 // judge says how far a map is. Its text names no member, so that any token may read it.
 func judge(out *api.MapStatus, holders []holder) (summary string, isSettled bool) {
-	var running, silent, changing int
+	var running, silent, opening, changing int
 	layouts := map[uint64]bool{}
 	for i := range holders {
 		h := &holders[i]
@@ -155,6 +167,8 @@ func judge(out *api.MapStatus, holders []holder) (summary string, isSettled bool
 		switch {
 		case h.isSilent():
 			silent++
+		case h.isOpening:
+			opening++
 		case h.phase() != sharding.Serving:
 			changing++
 		default:
@@ -164,10 +178,18 @@ func judge(out *api.MapStatus, holders []holder) (summary string, isSettled bool
 	switch {
 	case running == 0:
 		return "no member is running", false
+	case opening == running:
+		return "all keys are unavailable while its members are opening the map", false
+	case out.Unavailable > 0 && out.Unavailable == out.Shards:
+		return "all keys are unavailable", false
 	case out.Unavailable > 0:
 		return fmt.Sprintf("%d of %d shards are unavailable", out.Unavailable, out.Shards), false
+	case silent > 0 && running == 1:
+		return "no answer from its only running member", false
 	case silent > 0:
 		return fmt.Sprintf("no answer from %d of %d members", silent, running), false
+	case opening > 0:
+		return fmt.Sprintf("still being opened by %d of %d members", opening, running), false
 	case out.Moving > 0:
 		return fmt.Sprintf("%d of %d shards are moving", out.Moving, out.Shards), false
 	case changing > 0:
