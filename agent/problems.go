@@ -85,7 +85,7 @@ func (a *Agent) watchProblems() {
 		all := slices.Concat(list, a.reads.published())
 		a.disk.history.step(all, a.isSilent)
 		a.timeline.NoteProblems(all, a.isSilent)
-		a.timeline.NoteFreshness()
+		a.timeline.Review()
 		publisher.Spread(share, len(a.node.Members()))
 		// A write fails only if the node hangs, has left, or has no room. The next one may work.
 		_ = publisher.Publish(time.Now(), list, a.problems.last.Load().OwnPaths(), func(value []byte) error { return a.publishOwn(problem.Key, value) })

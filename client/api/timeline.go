@@ -21,7 +21,8 @@ type Timeline struct {
 type TimelineEntry struct {
 	// ID is unique at one agent. A summary keeps its ID while it grows.
 	ID uint64 `json:"id"`
-	// Time is when the agent noticed the change. For a write of a key, it is by the clock of the writer.
+	// Time is when the agent noticed the change. For a write of a key, it is by the clock of the writer. If the agent
+	// has heard late of a member's death or leave, it is the time of that event itself.
 	Time time.Time `json:"time"`
 	Kind string    `json:"kind"`
 	// Text describes the entry to people. It may contain terminal escapes.
@@ -51,6 +52,9 @@ const (
 	KindServiceAdded     = "service-added"
 	KindServiceUpdated   = "service-updated"
 	KindServiceRemoved   = "service-removed"
+	KindServiceDown      = "service-down"     // its node has died
+	KindServiceInDoubt   = "service-in-doubt" // its node is unreachable, or its changes do not arrive
+	KindServiceBack      = "service-back"     // after either of these
 	KindCheckChanged     = "check-changed"
 	KindCheckRemoved     = "check-removed"
 	KindMaintenanceBegan = "maintenance-began"

@@ -38,6 +38,7 @@ type host struct {
 	memberReach        reach // what its reach is unless it is salvaged
 	timer              timer // for the end of the doubt, and of leases
 	restart            restart
+	reported           reported
 
 	buckets [buckets]*bucket
 }
@@ -292,7 +293,11 @@ func aggregate(checks []*Check) (Status, string) {
 	return worst, reason
 }
 
+// firstLine returns the first line of a text, with a mark if more lines follow.
 func firstLine(s string) string {
-	s, _, _ = strings.Cut(strings.TrimSpace(s), "\n")
-	return s
+	line, _, hasMore := strings.Cut(strings.TrimSpace(s), "\n")
+	if hasMore {
+		return strings.TrimSpace(line) + " …"
+	}
+	return line
 }

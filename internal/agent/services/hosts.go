@@ -183,6 +183,7 @@ func (s *hosts) set(key string, n *Node, r reach) *host {
 	}
 	h.describe(n)
 	h.reach = r
+	s.reportMove(h)
 	s.list(h)
 	s.settleName(n.Name)
 	s.renew(h, true)

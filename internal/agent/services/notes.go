@@ -85,5 +85,5 @@ func (s *step) noteSuppressed() {
 }
 
 func statusNote(node, service, check string, s Status, output string) Note {
-	return Note{Kind: StatusChanged, Node: node, Service: service, Check: check, Status: s, Text: cut(firstLine(output), publishedMax)}
+	return Note{Kind: StatusChanged, Node: node, Service: service, Check: check, Status: s, Text: cutOutput(firstLine(output), publishedMax)}
 }

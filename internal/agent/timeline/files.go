@@ -16,11 +16,12 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/base/errno"
 )
 
-// The directory has three series of files, which are named after the series and a number in hexadecimal:
+// The directory has four series of files, which are named after the series and a number in hexadecimal:
 //
 //	entries-000663f3a1b2c3d4   entries; all those in the files before it have a smaller revision than that number
 //	values-0000000000000002    old values
 //	statuses-0000000000000001  since when checks have had their status
+//	hosts-0000000000000001     what the entries have last said about each member and its instances
 //
 // Each line is the CRC-32C of a JSON object in eight hexadecimal digits, a space, and that object. So damage costs only
 // the lines that it touches. The first line is {"hearsay_timeline":1}, which gives the format. A release that does not

@@ -9,8 +9,14 @@ import (
 
 // An agent that runs can miss changes too. After a pause or a partition it learns the present state, and not how that came about.
 
-// NoteFreshness looks whether the node is stale, and records a gap when that has ended. It must be called every few seconds.
-func (t *Timeline) NoteFreshness() {
+// Review records the changes that no event announces. It must be called every few seconds.
+func (t *Timeline) Review() {
+	t.noteFreshness()
+	t.reviewHosts()
+}
+
+// noteFreshness looks whether the node is stale, and records a gap when that has ended.
+func (t *Timeline) noteFreshness() {
 	now, fresh := stamp(time.Now()), t.node.Freshness()
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -16,7 +16,7 @@ func (r *rig) watch(d time.Duration) {
 	const every = 5 * time.Second
 	for range d / every {
 		synctest.Sleep(every)
-		r.NoteFreshness()
+		r.Review()
 	}
 }
 

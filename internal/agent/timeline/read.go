@@ -48,6 +48,7 @@ type search struct {
 // disk fails or hangs, it returns what is in memory, with a problem.
 func (t *Timeline) Read(ctx context.Context, q Query) Result {
 	t.catchUp(ctx)
+	t.reviewHosts()
 	s := search{query: q, seen: make(map[uint64]bool)}
 	t.mu.Lock()
 	s.Since, s.CompleteSince, s.Revision = t.since, t.complete, t.revision

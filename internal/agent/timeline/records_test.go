@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Random changes of a file fail at a checksum, so the input is lines of records, which get the right ones. All three series have them.
+// Random changes of a file fail at a checksum, so the input is lines of records, which get the right ones. All series have them.
 func FuzzRecords(f *testing.F) {
 	samples, _ := filepath.Glob("testdata/format1/timeline/*")
 	for _, path := range samples {
@@ -23,7 +23,7 @@ func FuzzRecords(f *testing.F) {
 			text = appendLine(text, json.RawMessage(record))
 		}
 		check(t, os.MkdirAll(filepath.Join(dir, dirName), 0o700))
-		for _, name := range []string{"entries", "values", "statuses"} {
+		for _, name := range []string{"entries", "values", "statuses", "hosts"} {
 			check(t, os.WriteFile(filepath.Join(dir, dirName, name+"-0000000000000001"), text, 0o600))
 		}
 		tl := load(Config{Dir: dir, Prefixes: []string{""}})

@@ -14,7 +14,7 @@ import (
 const (
 	// retention is for how long entries are kept. They are deleted with their file, so most stay a day longer.
 	retention = 7 * 24 * time.Hour
-	// bytesMax bounds the files of entries, and leaves 4 of 64 MiB to those of statuses.
+	// bytesMax bounds the files of entries, and leaves 4 of 64 MiB to those of statuses and hosts.
 	bytesMax = 60 << 20
 	// A file is complete at either limit. A reader has one file in memory at a time.
 	fileBytes, fileAge = 512 << 10, 24 * time.Hour
@@ -51,10 +51,11 @@ func signal(c chan struct{}) {
 
 // found is what an earlier run has left.
 type found struct {
-	entries, valueFiles, statusFiles *series
-	revision                         uint64 // the latest
-	values                           []*version
-	statuses                         []*status
+	entries, valueFiles, statusFiles, hostFiles *series
+	revision                                    uint64 // the latest
+	values                                      []*version
+	statuses                                    []*status
+	hosts                                       []*host
 }
 
 // find reads a directory, but of the entries only the last file.
@@ -76,6 +77,9 @@ func find(dir string) (f *found, err error) {
 	if f.valueFiles, f.values, err = readLedger[version](dir, "values"); err != nil {
 		return nil, err
 	}
+	if f.hostFiles, f.hosts, err = readLedger[host](dir, "hosts"); err != nil {
+		return nil, err
+	}
 	f.statusFiles, f.statuses, err = readLedger[status](dir, "statuses")
 	return f, err
 }
@@ -91,6 +95,7 @@ func (t *Timeline) take(f *found) {
 	}
 	t.values.load(f.valueFiles, f.values)
 	t.statuses.load(f.statusFiles, f.statuses, t.started)
+	t.hosts.load(f.hostFiles, f.hosts, t.started)
 }
 
 // keepSaving closes summaries and saves, until Close.
@@ -107,6 +112,7 @@ func (t *Timeline) keepSaving() {
 			tidied = now
 			t.limiter.sweep(now)
 			t.statuses.sweep(now)
+			t.hosts.sweep(now)
 		}
 		t.mu.Unlock()
 		pause := saveEvery
@@ -135,7 +141,7 @@ func (t *Timeline) finish() {
 	t.mu.Unlock()
 	if t.save() == nil && t.saver.entries != nil {
 		// Nobody is left to hear of a failure, and the next start copes with a torn file.
-		_ = errors.Join(t.saver.entries.sync(), t.values.files.sync(), t.statuses.files.sync())
+		_ = errors.Join(t.saver.entries.sync(), t.values.files.sync(), t.statuses.files.sync(), t.hosts.files.sync())
 	}
 }
 
@@ -163,7 +169,9 @@ func (t *Timeline) save() error {
 		return nil
 	}
 	end := t.watch.Begin("a write to " + s.entries.dir)
-	err := cmp.Or(t.prune(), t.saveEntries(), t.values.save(&t.mu, t.values.all), t.statuses.save(&t.mu, t.statuses.all))
+	err := cmp.Or(
+		t.prune(), t.saveEntries(), t.values.save(&t.mu, t.values.all), t.statuses.save(&t.mu, t.statuses.all), t.hosts.save(&t.mu, t.hosts.all),
+	)
 	end()
 	t.mu.Lock()
 	defer t.mu.Unlock()

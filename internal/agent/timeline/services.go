@@ -13,41 +13,29 @@ func (t *Timeline) NoteChanges(changes []services.Change) {
 	now, isLoading := time.Now(), t.isLoading()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.hosts.step++
 	for i := range changes {
 		switch c := &changes[i]; {
+		case c.Move != nil:
+			t.noteMove(c, now)
 		case c.NewCheck != nil:
 			t.noteCheck(c, now, isLoading)
 		case c.OldCheck != nil:
 			t.noteRemovedCheck(c, now)
-		case c.OldService != nil || !isLoading:
-			t.noteService(c, now)
+		default:
+			t.noteService(c, now, isLoading)
 		}
 	}
-}
-
-func (t *Timeline) noteService(c *services.Change, now time.Time) {
-	note := func(kind string, s *services.Service) {
-		e := Entry{Time: now, Kind: kind, Member: c.Node, Service: s.Name, Instance: s.ID}
-		t.offer(&e, scopesOf(&e)...)
-	}
-	if c.OldService != nil && c.NewService != nil && c.OldService.Name == c.NewService.Name {
-		note(api.KindServiceUpdated, c.NewService)
-		return
-	}
-	if c.OldService != nil {
-		note(api.KindServiceRemoved, c.OldService)
-	}
-	if c.NewService != nil {
-		note(api.KindServiceAdded, c.NewService)
+	if len(t.statuses.unsaved)+len(t.hosts.unsaved) > 0 {
+		t.saver.touch()
 	}
 }
 
 func (t *Timeline) noteCheck(c *services.Change, now time.Time, isLoading bool) {
 	old, k := c.OldCheck, c.NewCheck
 	since := t.statuses.note(c, now)
-	if len(t.statuses.unsaved) > 0 {
-		t.saver.touch()
-	}
+	_, hasFailed := t.hosts.failed[checkKey{k.Node, k.ID}]
+	delete(t.hosts.failed, checkKey{k.Node, k.ID})
 	e := entryOf(k, now)
 	switch {
 	case old == nil && isLoading:
@@ -57,7 +45,7 @@ func (t *Timeline) noteCheck(c *services.Change, now time.Time, isLoading bool) 
 			return
 		}
 		e.Time = since
-	case old == nil && k.Status == services.Passing:
+	case old == nil && k.Status == services.Passing && !hasFailed:
 		return
 	case old != nil && old.Status == k.Status:
 		t.noteOutput(c, &e, now)
@@ -92,7 +80,11 @@ func (t *Timeline) noteOutput(c *services.Change, e *Entry, now time.Time) {
 
 func (t *Timeline) noteRemovedCheck(c *services.Change, now time.Time) {
 	t.statuses.remove(c.OldCheck, now)
-	if c.WithOwner {
+	_, isRestarting := t.hosts.restarting[c.Node]
+	if c.WithOwner || isRestarting {
+		if c.OldCheck.Status != services.Passing {
+			t.hosts.failed[checkKey{c.OldCheck.Node, c.OldCheck.ID}] = now
+		}
 		return
 	}
 	e := entryOf(c.OldCheck, now)

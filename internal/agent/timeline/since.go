@@ -63,13 +63,14 @@ func (s *statuses) note(c *services.Change, now time.Time) time.Time {
 		return old.Since
 	}
 	indexed := services.TimeOf(k.Changed)
-	if !c.IsExternal && !indexed.After(now.Add(indexSlack)) {
+	isExternal := c.Member.IsZero()
+	if !isExternal && !indexed.After(now.Add(indexSlack)) {
 		s.replace(old, nil)
 		delete(s.byCheck, key)
 		return notAfter(indexed, now)
 	}
 	next := &status{Node: k.Node, Check: k.ID, Status: k.Status, Since: stamp(notAfter(indexed, now))}
-	if !c.IsExternal {
+	if !isExternal {
 		next.Index = k.Changed
 	}
 	s.replace(old, next)

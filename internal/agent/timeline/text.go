@@ -13,7 +13,7 @@ import (
 // sentences has the text of each kind. The words in braces stand for fields.
 var sentences = map[string]string{
 	"joined":              "{who} has joined",
-	"updated":             "{who} has restarted, or changed its name or address",
+	"updated":             "{who} has {update}",
 	"suspected":           "{who} is suspected: {by} could not reach it",
 	"unreachable":         "{who} is unreachable: dead, or behind a partition",
 	"recovered":           "{who} is back",
@@ -48,6 +48,9 @@ var sentences = map[string]string{
 	api.KindServiceAdded:     "{who} offers {owner}",
 	api.KindServiceUpdated:   "{who} has changed the registration of {owner}",
 	api.KindServiceRemoved:   "{who} no longer offers {owner}",
+	api.KindServiceDown:      "On {who}, {owner} is down{detail}",
+	api.KindServiceInDoubt:   "On {who}, {owner} may be down{detail}",
+	api.KindServiceBack:      "On {who}, {owner} is back with its node",
 	api.KindCheckChanged:     "On {who}, the check {check} of {owner} is {status}{detail}",
 	api.KindCheckRemoved:     "On {who}, the check {check} of {owner} was removed",
 	api.KindMaintenanceBegan: "On {who}, {owner} is in maintenance{detail}",
@@ -110,6 +113,8 @@ func field(e *api.TimelineEntry, name string) string {
 		return e.Status
 	case "detail":
 		return optional(": ", e.Detail)
+	case "update":
+		return cmp.Or(e.Detail, "restarted, or changed its name or address")
 	case "count":
 		return strconv.Itoa(e.Count)
 	case "span":

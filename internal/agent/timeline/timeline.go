@@ -80,6 +80,7 @@ type Timeline struct {
 	complete time.Time
 	values   values
 	statuses statuses
+	hosts    hosts
 	returned map[string]time.Time // by name, when each member that has died came back; zero while it is dead
 
 	noting   sync.Mutex // guards problems; taken before mu
@@ -103,6 +104,7 @@ func load(cfg Config) *Timeline {
 		saver:    saver{wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{})},
 		values:   values{prefixes: cfg.Prefixes, byKey: make(map[string][]*version)},
 		statuses: statuses{byCheck: make(map[checkKey]*status)},
+		hosts:    newHosts(),
 		returned: make(map[string]time.Time),
 	}
 	t.limiter = limiter{buckets: make(map[scope]*bucket), next: t.nextRevision, admit: t.append}
@@ -205,10 +207,13 @@ func stamp(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
 
 func timeOf(revision uint64) time.Time { return stamp(time.UnixMicro(int64(revision))) }
 
-// FirstLine returns a copy of the first line of a text. If that is long, it is cut, and ends with an ellipsis.
+// FirstLine returns a copy of the first line of a text. It ends with an ellipsis if the line is too long, or if more follow.
 func FirstLine(text string) string {
-	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
+	line, _, hasMore := strings.Cut(strings.TrimSpace(text), "\n")
 	line = strings.TrimSpace(line)
+	if len(line) <= detailMax && hasMore {
+		return line + " …"
+	}
 	if len(line) <= detailMax {
 		return strings.Clone(line)
 	}

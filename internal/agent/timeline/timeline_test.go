@@ -25,6 +25,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/frontend/kv"
 	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
+	"github.com/hearsay-gossip/hearsay/member"
 )
 
 // rig is a cluster of two nodes in virtual time, of which the first has a timeline.
@@ -347,7 +348,7 @@ func TestServicesAndChecksOfAnotherNodeAreRecorded(t *testing.T) {
 		do(other.Deregister("db"))
 		r.expect(
 			"B offers the service db",
-			"On B, the check disk of the service db is critical: full",
+			"On B, the check disk of the service db is critical: full …",
 			"On B, the check disk of the service db is warning: while it was stopped",
 			"On B, the service db is in maintenance: upgrade",
 			"On B, the service db is no longer in maintenance",
@@ -417,11 +418,11 @@ func TestAnIndexFromTheFutureIsNotTakenForTheTime(t *testing.T) {
 		cfg := Config{Dir: t.TempDir()}
 		tl, failed := load(cfg), time.Now()
 		k := &services.Check{Node: "b", ID: "c", Status: services.Critical, Changed: indexAt(failed.Add(time.Hour))}
-		tl.NoteChanges([]services.Change{{Node: "b", OldCheck: &services.Check{Status: services.Passing}, NewCheck: k}})
+		tl.NoteChanges([]services.Change{{Node: "b", Member: member.NodeID{1}, OldCheck: &services.Check{Status: services.Passing}, NewCheck: k}})
 		check(t, tl.save())
 		time.Sleep(2 * time.Hour)
 		tl = load(cfg)
-		tl.NoteChanges([]services.Change{{Node: "b", NewCheck: k}})
+		tl.NoteChanges([]services.Change{{Node: "b", Member: member.NodeID{1}, NewCheck: k}})
 		if got := tl.Since(k); !got.Equal(failed) {
 			t.Errorf("since %v, want %v", got, failed)
 		}
