@@ -1,12 +1,10 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"iter"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -22,7 +20,7 @@ const followEvery = 500 * time.Millisecond
 type timelineCmd struct {
 	connection
 	Since   string `placeholder:"TIME" help:"Begin at this time: how long ago, such as 20m or 2d, or a time such as 14:05 or '2006-01-02 14:05' (default: an hour before the end)."`
-	Until   string `placeholder:"TIME" help:"End at this time (default: now)."`
+	Until   string `placeholder:"TIME" help:"End at this time, and include all of its second, minute or day (default: now)."`
 	Node    string `placeholder:"NAME" help:"Show only this node, with its services, checks and writes."`
 	Service string `placeholder:"NAME" help:"Show only the service with this name or ID."`
 	Key     string `placeholder:"KEY" help:"Show only this key, and the keys in a folder of that name."`
@@ -53,25 +51,19 @@ func (*timelineCmd) Validate(parsed *kong.Context) error {
 	return nil
 }
 
-func (c *timelineCmd) Run(t *terminal) (err error) {
+func (c *timelineCmd) Run(t *terminal) error {
 	if c.Follow && c.Until != "" {
 		return usagef("--follow cannot be combined with --until")
 	}
 	o := client.TimelineOptions{Node: c.Node, Service: c.Service, Key: c.Key}
-	now := time.Now()
-	since, errSince := parseMoment("since", c.Since, now, time.Time{})
-	until, errUntil := parseMoment("until", c.Until, now, since.at)
-	switch {
-	case errSince != nil:
-		return errSince
-	case errUntil != nil:
-		return errUntil
-	case c.Since == "":
-		since = until.hourBefore()
-	case c.Until != "" && until.at.Before(since.at):
-		return usagef("--until %s is before --since %s", c.Until, c.Since)
+	since, until, err := parsePeriod(c.Since, c.Until, time.Now())
+	if err != nil {
+		return err
 	}
-	o.Since, o.Until = since.text, until.endOfSecond()
+	if c.Since == "" {
+		since = until.hourBefore()
+	}
+	o.Since, o.Until = since.text, until.text
 	if c.Follow {
 		return c.follow(t, o)
 	}
@@ -149,57 +141,3 @@ func printExtent(t *terminal, since, complete time.Time) {
 
 // clock returns a time in the local zone, to the second.
 func clock(at time.Time) string { return at.Local().Format(time.DateTime) }
-
-// moment is the value of --since or --until.
-type moment struct {
-	text string // for the agent, which counts a duration back from its own clock
-	at   time.Time
-}
-
-// hourBefore returns the moment an hour earlier, in the same form. The zero moment is now.
-func (m moment) hourBefore() moment {
-	at := m.at.Add(-time.Hour)
-	if ago, err := time.ParseDuration(cmp.Or(m.text, "0")); err == nil {
-		return moment{(ago + time.Hour).String(), at}
-	}
-	return moment{at.Format(time.RFC3339Nano), at}
-}
-
-// endOfSecond returns the text for --until. Times are printed in whole seconds, so such a time includes all of its second.
-func (m moment) endOfSecond() string {
-	if at, err := time.Parse(time.RFC3339, m.text); err == nil && at.Nanosecond() == 0 {
-		return at.Add(time.Second - time.Millisecond).Format(time.RFC3339Nano)
-	}
-	return m.text
-}
-
-// parseMoment reads how long ago something was, or its time. A time of day stands for the last time that it has come.
-// If that was yesterday and before the earliest time that makes sense, it stands for today.
-func parseMoment(flag, text string, now, earliest time.Time) (moment, error) {
-	if text == "" {
-		return moment{}, nil
-	}
-	ago, err := time.ParseDuration(text)
-	if digits, isDays := strings.CutSuffix(text, "d"); isDays {
-		var days uint64
-		days, err = strconv.ParseUint(digits, 10, 16)
-		ago = time.Duration(days) * 24 * time.Hour
-	}
-	if err == nil && ago >= 0 {
-		return moment{ago.String(), now.Add(-ago)}, nil
-	}
-	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02T15:04:05", "2006-01-02 15:04", time.DateOnly, time.TimeOnly, "15:04"} {
-		at, err := time.ParseInLocation(layout, text, now.Location())
-		if err != nil {
-			continue
-		}
-		if !strings.Contains(layout, "2006") {
-			at = time.Date(now.Year(), now.Month(), now.Day(), at.Hour(), at.Minute(), at.Second(), 0, now.Location())
-			if yesterday := at.AddDate(0, 0, -1); at.After(now) && !yesterday.Before(earliest) {
-				at = yesterday
-			}
-		}
-		return moment{at.Format(time.RFC3339Nano), at}, nil
-	}
-	return moment{}, usagef("--%s %s: want how long ago, such as 20m or 2d, or a time such as 14:05 or '2006-01-02 14:05'", flag, text)
-}
