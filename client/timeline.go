@@ -51,6 +51,12 @@ func (c *Client) History(ctx context.Context, key string) (api.KVHistory, error)
 	return ask[api.KVHistory](ctx, c, http.MethodGet, withQuery(api.Prefix+"kv/history", url.Values{"key": {key}}), nil)
 }
 
+// HistoryBelow returns the latest changes of the keys that begin with a prefix, without values. If the agent keeps old
+// values of these keys, it also names those whose changes the timeline has summarized.
+func (c *Client) HistoryBelow(ctx context.Context, prefix string) (api.KVHistory, error) {
+	return ask[api.KVHistory](ctx, c, http.MethodGet, withQuery(api.Prefix+"kv/history", url.Values{"key": {prefix}, "recurse": {"true"}}), nil)
+}
+
 // Undo writes the previous value of a key again, also after a deletion, and returns the change that had first set that
 // value. Of the terms it uses Copies and Wait. The reason of the error is [api.ReasonNoUndo] if the agent has no such
 // value. Other errors are those of [Client.Put].
@@ -65,4 +71,18 @@ func (c *Client) Undo(ctx context.Context, key string, terms Terms) (origin api.
 	}
 	err = errors.Join(unconfirmed(resp), decode(ctx, resp, &origin))
 	return origin, err
+}
+
+// Undelete lists the keys that a deletion has removed. If the request has the Plan of such a list, it restores them. Of the
+// terms it uses Copies and Wait. The reason of the error is [api.ReasonNoUndo] if the agent knows no such deletion, or if
+// the plan is out of date. Other errors are those of [Client.Put].
+func (c *Client) Undelete(ctx context.Context, r api.KVUndeleteRequest, terms Terms) (found api.KVUndeletion, err error) {
+	q := make(url.Values)
+	terms.addCopies(q)
+	resp, err := c.send(ctx, http.MethodPost, withQuery(api.Prefix+"kv/undelete", q), r)
+	if err != nil {
+		return found, err
+	}
+	err = errors.Join(unconfirmed(resp), decode(ctx, resp, &found))
+	return found, err
 }

@@ -79,7 +79,7 @@ type CheckSince struct {
 	Since  time.Time `json:"since"`
 }
 
-// KVHistory is the changes of one key that an agent knows.
+// KVHistory is the changes that an agent knows of one key, or of all keys that begin with Key. The latter have no values.
 type KVHistory struct {
 	Key string `json:"key"`
 	// Since and CompleteSince are those of the [Timeline].
@@ -95,6 +95,7 @@ type KVHistory struct {
 
 // KVChange is one change of a key, or a summary of many.
 type KVChange struct {
+	Key  string    `json:"key,omitempty"` // empty in a summary of a prefix
 	Time time.Time `json:"time"`
 	// Kind is that of a [Change], or [KindKeysChanged] for a summary of a prefix, which may include the key.
 	Kind    string    `json:"kind"`
@@ -112,4 +113,39 @@ type KVChange struct {
 // KVUndoRequest names the key whose previous value is to be written again.
 type KVUndoRequest struct {
 	Key string `json:"key"`
+}
+
+// KVUndeleteRequest selects deleted keys: those that the last deletion below a prefix has removed.
+type KVUndeleteRequest struct {
+	Prefix string `json:"prefix"`
+	// Since and Until select all deletions of a time instead. Each is a time in RFC 3339, or a duration such as "20m".
+	Since string `json:"since,omitempty"`
+	Until string `json:"until,omitempty"`
+	// Plan is that of an earlier response to the same request, and has its keys restored. Without it, nothing is written.
+	Plan string `json:"plan,omitempty"`
+}
+
+// KVUndeletion is the deleted keys that a [KVUndeleteRequest] selects.
+type KVUndeletion struct {
+	// Plan identifies the values that can be restored. It is empty if there are none.
+	Plan string `json:"plan,omitempty"`
+	// Keys has the selected keys that have no value now, in their order. It is empty once the plan is carried out.
+	Keys []KVDeletedKey `json:"keys,omitempty"`
+	// Restored is how many keys were written.
+	Restored int `json:"restored"`
+	// Rewritten is how many more of the selected keys have got a value since their deletion. They are left alone.
+	Rewritten int `json:"rewritten"`
+	// Lost is how many values of these deletions the agent has dropped for lack of room. Their keys are not known.
+	Lost int `json:"lost"`
+	// Others is how many keys below the prefix were removed by deletions that are not selected.
+	Others int `json:"others"`
+}
+
+// KVDeletedKey is a key with its deletion.
+type KVDeletedKey struct {
+	Key    string    `json:"key"`
+	Time   time.Time `json:"time"`
+	Writer string    `json:"writer,omitempty"` // as in a KVChange
+	// Problem says why the value cannot be restored; empty if it can.
+	Problem string `json:"problem,omitempty"`
 }

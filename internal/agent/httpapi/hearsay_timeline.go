@@ -45,20 +45,27 @@ type timelineFilter struct {
 }
 
 func timelineFilterOf(_ http.ResponseWriter, r *http.Request) (*timelineFilter, error) {
-	q, now := r.URL.Query(), time.Now()
+	q := r.URL.Query()
 	f := &timelineFilter{node: q.Get("node"), service: q.Get("service"), key: q.Get("key"), words: strings.Fields(strings.ToLower(q.Get("search")))}
-	var errSince, errUntil, errLimit, errAfter error
-	f.Since, errSince = momentOf(q, "since", now)
-	f.Until, errUntil = momentOf(q, "until", now)
+	var errTime, errLimit, errAfter error
+	f.Since, f.Until, errTime = periodOf(q)
 	f.Limit, errLimit = limitIn(q, 1)
 	f.Limit = min(f.Limit, entriesMax)
 	if f.After, errAfter = strconv.ParseUint(cmp.Or(q.Get("after"), "0"), 10, 63); errAfter != nil {
 		errAfter = invalid("after", q.Get("after"))
 	}
-	if errUntil == nil && !f.Until.IsZero() && f.Until.Before(f.Since) {
+	return f, cmp.Or(errTime, errLimit, errAfter)
+}
+
+// periodOf reads ?since= and ?until=. Either may be zero.
+func periodOf(q url.Values) (since, until time.Time, err error) {
+	now := time.Now()
+	since, errSince := momentOf(q, "since", now)
+	until, errUntil := momentOf(q, "until", now)
+	if errUntil == nil && !until.IsZero() && until.Before(since) {
 		errUntil = badRequest("until is before since")
 	}
-	return f, cmp.Or(errSince, errUntil, errLimit, errAfter)
+	return since, until, cmp.Or(errSince, errUntil)
 }
 
 // momentOf reads a parameter that is a time, or how long ago that was. It returns zero if there is none.
@@ -92,7 +99,12 @@ func (f *timelineFilter) matches(e *api.TimelineEntry) bool {
 	}
 	e.Text = timeline.Describe(e)
 	text := strings.ToLower(e.Text + " " + e.Kind + " " + node)
-	return !slices.ContainsFunc(f.words, func(word string) bool { return !strings.Contains(text, word) })
+	return !slices.ContainsFunc(f.words, func(word string) bool { return !strings.Contains(text, word) && !mayBeSummarized(word, e) })
+}
+
+// mayBeSummarized reports whether a word of a search, in lower case, is a key in the folder of a summary.
+func mayBeSummarized(word string, e *api.TimelineEntry) bool {
+	return e.Kind == api.KindKeysChanged && e.Key != "" && strings.HasPrefix(word, strings.ToLower(e.Key))
 }
 
 // matchesKey reports whether an entry is about the wanted key, or about those in a folder of that name.

@@ -126,7 +126,10 @@ func TestAStaleAgentUndoesNothing(t *testing.T) {
 	a.must("PUT", "/v1/kv/app/mode", "first")
 	a.must("PUT", "/v1/kv/app/mode", "second")
 	age.set(time.Minute)
-	a.check([]step{{master, "POST", undoPath, undoBody, 500, "nothing was changed"}})
+	a.check([]step{
+		{master, "POST", undoPath, undoBody, 500, "nothing was changed"},
+		{master, "POST", api.Prefix + "kv/undelete", `{"prefix": "app/"}`, 500, "nothing was changed"},
+	})
 	age.set(0)
 	a.check([]step{{master, "GET", "/v1/kv/app/mode?raw", "", 200, "=second"}})
 }

@@ -113,6 +113,8 @@ func TestFiltersOfTheTimelineCombine(t *testing.T) {
 		"key=color&since=1h":        "key-set",
 		"key=col":                   "",
 		"key=bulk/99":               "keys-changed",
+		"search=Bulk/99":            "keys-changed",
+		"search=other/99":           "",
 		"key=bulk&limit=1":          "keys-changed",
 		"key=color&until=30m":       "",
 		"search=Critical+self+time": "check-changed",
@@ -176,4 +178,40 @@ func TestWithoutRulesOldValuesNeedTheTokenThatWritesNeed(t *testing.T) {
 			t.Errorf("%s: an undo without a token: %s", mode, got.text)
 		}
 	}
+}
+
+func TestOnlyTheListedKeysOfADeletedFolderAreRestored(t *testing.T) {
+	testsize.Slow(t)
+	const path, list = api.Prefix + "kv/undelete", `{"prefix": "app/"}`
+	a := ruledAgent(t, "self", tokens.Enforce, nil)
+	writer := a.holderOf(`key_prefix "app/" { policy = "write" }`).secret
+	limited := a.holderOf(`key_prefix "app/" { policy = "write" } key "app/b" { policy = "deny" }`).secret
+	plan := func() string {
+		var found api.KVUndeletion
+		check(t, json.Unmarshal([]byte(a.must("POST", path, list)), &found))
+		return jsonOf(api.KVUndeleteRequest{Prefix: "app/", Plan: found.Plan})
+	}
+	for _, key := range []string{"a", "b", "c"} {
+		a.must("PUT", "/v1/kv/app/"+key+"?flags=7", "value-"+key)
+	}
+	a.must("DELETE", "/v1/kv/app/?recurse", "")
+	a.check([]step{
+		{writer, "POST", path, list, 200, `"key":"app/b"`},
+		{writer, "POST", path, list, 200, "!self"},
+		{writer, "POST", path, `{"prefix": "app/", "since": "soon"}`, 400, ""},
+		{limited, "POST", path, plan(), 403, ""},
+		{limited, "GET", api.Prefix + "kv/history?key=app/&recurse", "", 200, "app/a"},
+		{limited, "GET", api.Prefix + "kv/history?key=app/&recurse", "", 200, "!app/b"},
+		{master, "GET", api.Prefix + "kv/history?key=app/&recurse", "", 200, "!value-"},
+		{master, "GET", "/v1/kv/app/a", "", 404, ""},
+	})
+	outdated := plan()
+	a.must("PUT", "/v1/kv/app/c", "newer")
+	a.check([]step{
+		{writer, "POST", path, outdated, 409, "nothing was changed"},
+		{writer, "POST", path, plan(), 200, `"restored":2`},
+		{master, "GET", "/v1/kv/app/b", "", 200, `"Flags":7`},
+		{master, "GET", "/v1/kv/app/b?raw", "", 200, "=value-b"},
+		{master, "GET", "/v1/kv/app/c?raw", "", 200, "=newer"},
+	})
 }

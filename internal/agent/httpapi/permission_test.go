@@ -37,6 +37,8 @@ var demands = []demand{
 	{"key read color", "color", []string{"GET hearsay/timeline", "GET hearsay/journal"}},
 	{"key read color", "", []string{"GET hearsay/kv/history?key=color"}},
 	{"key write color", "", []string{`POST hearsay/kv/undo {"key": "color"}`}},
+	{"key_prefix write app/", "", []string{`POST hearsay/kv/undelete {"prefix": "app/"}`}},
+	{"key read color", "color", []string{"GET hearsay/kv/history?recurse"}},
 	{"key read color", "", []string{"GET kv/color", "GET hearsay/watch?key=color"}},
 	{"key read color", "color", []string{"GET kv/?recurse", "GET kv/?keys", "GET hearsay/kv?partial", "GET hearsay/kv/keys", "GET hearsay/watch"}},
 	{"key_prefix read , node_prefix read , service_prefix read ", "", []string{"GET hearsay/kv/backup?partial"}},

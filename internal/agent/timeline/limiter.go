@@ -165,6 +165,9 @@ func common(a, b *Entry, group scope) (e Entry) {
 	switch e.Kind {
 	case api.KindKeysChanged:
 		e.Key = group.name
+		if isAllDeletions(a) && isAllDeletions(b) {
+			e.Detail = allDeletions
+		}
 	case api.KindServicesChanged:
 		e.Service = group.name
 	}
@@ -175,6 +178,13 @@ func common(a, b *Entry, group scope) (e Entry) {
 		e.Accessor = a.Accessor
 	}
 	return e
+}
+
+// allDeletions is the detail of a summary of several keys that has only deletions.
+const allDeletions = "all of them deletions"
+
+func isAllDeletions(e *Entry) bool {
+	return e.Detail == allDeletions || (e.Kind == keyDeleted && e.Changes == 0)
 }
 
 // amend sets the detail of an object's last change, if that has the given status.

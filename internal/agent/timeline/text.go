@@ -30,13 +30,13 @@ var sentences = map[string]string{
 	"meta-current":        "The metadata of {who} is no longer overdue",
 	"fact-set":            "{who} published the metadata {key}",
 	"fact-deleted":        "{who} deleted the metadata {key}",
-	"partition-suspected": "The network may be partitioned: {count} members became unreachable at once",
+	"partition-suspected": "The network may be partitioned: {members} became unreachable at once",
 	"partition-over":      "The partition has healed",
 	"health-changed":      "The local health score of this agent is {count}, where 0 is healthy",
 	"paused":              "This agent's process was paused{detail}",
 	"self-refuted":        "This agent has refuted a suspicion by {by}",
 	"identity-outdated":   "Another member has a newer record of this agent: its disk was rolled back, or a copy of it runs",
-	"resync":              "{count} events about members were not recorded, because too many arrived at once",
+	"resync":              "The timeline lacks {events} about members, because too many arrived at once",
 
 	"key-set":     "{who} set the key {key}",
 	"key-deleted": "{who} deleted the key {key}",
@@ -66,7 +66,7 @@ var sentences = map[string]string{
 func Describe(e *api.TimelineEntry) string {
 	switch e.Kind {
 	case api.KindKeysChanged:
-		return fmt.Sprintf("%d changes of keys%s%s %s", e.Changes, optional(" below ", e.Key), optional(" by ", e.Member), within(e))
+		return fmt.Sprintf("%d changes of keys%s%s %s%s", e.Changes, optional(" below ", e.Key), optional(" by ", e.Member), within(e), optional(", ", e.Detail))
 	case api.KindServicesChanged:
 		return fmt.Sprintf("%d changes of instances and checks%s%s %s", e.Changes, optional(" of the service ", e.Service), optional(" on ", e.Member), within(e))
 	case api.KindMembersChanged:
@@ -117,10 +117,21 @@ func field(e *api.TimelineEntry, name string) string {
 		return cmp.Or(e.Detail, "restarted, or changed its name or address")
 	case "count":
 		return strconv.Itoa(e.Count)
+	case "members":
+		return counted(e.Count, "member")
+	case "events":
+		return counted(e.Count, "event")
 	case "span":
 		return max(e.Time.Sub(e.First).Round(time.Second), time.Second).String()
 	}
 	return ""
+}
+
+func counted(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return strconv.Itoa(n) + " " + noun + "s"
 }
 
 func ownerOf(e *api.TimelineEntry) string {

@@ -18,7 +18,7 @@ const (
 	// versionsMax is how many old values of a key are kept.
 	versionsMax = 10
 	// valueBytesMax bounds the memory of all old values, where each counts versionOverhead beside its key and its value.
-	valueBytesMax, versionOverhead = 64 << 20, 300
+	valueBytesMax, versionOverhead = 64 << 20, 400
 	// nextUnknown marks a version after which the key may have had values that never reached this agent.
 	nextUnknown = "unknown"
 )
@@ -38,6 +38,8 @@ type version struct {
 	// Next is the digest of the value that came after it, empty if the key has had none since, or nextUnknown. It shows
 	// whether this is still the previous value, or whether a crash or a run without the setting has lost a later one.
 	Next string `json:"next,omitempty"`
+	// Deleted is set if a deletion has ended the value. Release 0.12 has not recorded that.
+	Deleted *deletion `json:"deleted,omitempty"`
 }
 
 func (v *version) size() int { return len(v.Key) + len(v.Value) + versionOverhead }
@@ -59,7 +61,7 @@ func (t *Timeline) versionOf(f *hearsay.Fact, self member.NodeID) *version {
 		Time: stamp(f.Time), Member: t.nameOf(f.Dot.Origin), Write: writeID(f.Dot),
 	}
 	if f.Dot.Origin == self {
-		v.Accessor = t.authors.of(f.Dot)
+		v.Accessor = t.authors.of(f.Dot).accessor
 	}
 	return v
 }

@@ -1,0 +1,179 @@
+package timeline
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/kv"
+)
+
+func (r *rig) folder(prefix string) *Folder {
+	all := func(string) bool { return true }
+	return &Folder{Prefix: prefix, Facts: r.facts().Snapshot(), Shows: all, ShowsAll: all}
+}
+
+// fill writes some keys with a prefix, each with itself as its value, and returns them in their order.
+func (r *rig) fill(prefix string, count int) (keys []string) {
+	var writes []hearsay.FactWrite
+	for i := range count {
+		key := fmt.Sprintf("%s%04d", prefix, i)
+		keys, writes = append(keys, key), append(writes, hearsay.FactWrite{Key: key, Value: key})
+	}
+	_, _, err := r.facts().PutAll(r.t.Context(), writes)
+	check(r.t, err)
+	time.Sleep(time.Second)
+	return keys
+}
+
+func (r *rig) deleteBelow(facts hearsay.Facts, prefix string) {
+	r.t.Helper()
+	_, err := facts.DeleteBelow(r.t.Context(), prefix)
+	check(r.t, err)
+}
+
+// expectDeleted checks which keys an undo of a folder would restore.
+func (r *rig) expectDeleted(prefix string, since time.Time, want []string) Deleted {
+	r.t.Helper()
+	time.Sleep(time.Second)
+	found, err := r.Deleted(r.t.Context(), r.folder(prefix), since, time.Time{}, time.Now())
+	var got []string
+	for _, w := range found.Writes {
+		got = append(got, w.Value)
+	}
+	if err != nil || !slices.Equal(got, want) {
+		r.t.Errorf("an undo of %q restores %d keys, want %d: %v", prefix, len(got), len(want), err)
+	}
+	return found
+}
+
+func TestEachKeyOfADeletedFolderIsInItsHistoryOnce(t *testing.T) {
+	withRig(t, func(r *rig) {
+		keys := r.fill("app/dir/", 200)
+		r.put(r.facts(), "app/other", "1")
+		r.deleteBelow(r.cluster.Node(1).Facts(""), "app/dir/")
+		time.Sleep(time.Minute)
+		r.put(r.facts(), keys[7], "again")
+		r.restart()
+		h, _ := r.FolderHistory(r.t.Context(), r.folder("app/dir/"))
+		kinds := make(map[string]string)
+		for _, c := range h.Changes {
+			if c.Kind != api.KindKeysChanged {
+				kinds[c.Key] += fmt.Sprint(c.Kind, ":", c.Current, " ")
+			}
+		}
+		for i, key := range keys {
+			want := "set:false deleted:false "
+			if i == 7 {
+				want += "set:true "
+			}
+			if kinds[key] != want || len(kinds) != len(keys) {
+				t.Fatalf("%s has the changes %q, among %d keys", key, kinds[key], len(kinds))
+			}
+		}
+		one, _ := r.History(r.t.Context(), keys[199], nil)
+		if !slices.ContainsFunc(one.Changes, func(c api.KVChange) bool { return c.Kind == "deleted" && c.Writer == r.cluster.Node(1).Self().Name }) {
+			t.Errorf("the last key has the changes %+v", one.Changes)
+		}
+	})
+}
+
+func TestASummarySaysIfItHasOnlyDeletions(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.fill("dir/", 200)
+		time.Sleep(time.Minute)
+		r.deleteBelow(r.facts(), "dir/")
+		var got []bool
+		for _, text := range texts(read(r.t, r.Timeline, Query{})) {
+			if strings.Contains(text, "changes of keys") {
+				got = append(got, strings.HasSuffix(text, ", all of them deletions"))
+			}
+		}
+		if !slices.Equal(got, []bool{false, true}) {
+			t.Errorf("the summaries have only deletions: %v", got)
+		}
+	})
+}
+
+func TestAnUndoOfAFolderSelectsOnlyItsLastDeletion(t *testing.T) {
+	for _, size := range []int{3, 1000} {
+		withRig(t, func(r *rig) {
+			began, other := time.Now(), r.cluster.Node(1).Facts("")
+			r.fill("all/", 10) // not kept, and deleted first
+			keys := r.fill("app/", size)
+			r.deleteBelow(other, keys[0])
+			time.Sleep(2 * pauseMax)
+			r.deleteBelow(other, "")
+			time.Sleep(time.Second)
+			r.restart()
+			if found := r.expectDeleted("app/", time.Time{}, keys[1:]); found.Others != 1 || found.Lost != 0 || found.IsPartial {
+				t.Errorf("%d others, %d lost, partial: %t", found.Others, found.Lost, found.IsPartial)
+			}
+			if found := r.expectDeleted("", began, keys); !found.IsPartial {
+				t.Error("the keys that are not kept go unmentioned")
+			}
+			for _, key := range keys[1:3] {
+				r.put(r.facts(), key, key)
+			}
+			if found := r.expectDeleted("app/", time.Time{}, keys[3:]); found.Rewritten != 2 {
+				t.Errorf("%d keys were written again", found.Rewritten)
+			}
+			if _, err := r.Deleted(r.t.Context(), r.folder("all/"), began, time.Time{}, time.Now()); !errors.Is(err, errNoneKept) {
+				t.Errorf("outside the prefixes: %v", err)
+			}
+		})
+	}
+}
+
+func TestTheAgentThatTookTheRequestsTellsDeletionsOfOneMomentApart(t *testing.T) {
+	withRig(t, func(r *rig) {
+		keys := r.fill("app/", 5)
+		for _, prefix := range []string{keys[0], "app/"} {
+			r.deleteBelow(door.Inside.With(r.facts(), kv.Options{Author: r.Deleter("")}), prefix)
+		}
+		r.expectDeleted("app/", time.Time{}, keys[1:])
+	})
+}
+
+func TestTheWritesOfALongDeletionMayPauseAndAlternateWithOthers(t *testing.T) {
+	var open deletions
+	at, groups := time.Now(), make(map[string]int)
+	note := func(seq int, key string) {
+		old := new(version)
+		open.note(&hearsay.Fact{Key: key, Time: at, Dot: hearsay.Dot{Seq: uint64(seq)}}, &Entry{Write: key}, 0, old)
+		groups[old.Deleted.Group]++
+	}
+	for i := range 3 * longDeletion {
+		if i > 0 && i%longDeletion == 0 {
+			note(2*i-1, "a")
+			at = at.Add(longPauseMax)
+		}
+		note(2*i, fmt.Sprintf("b/%03d", i))
+	}
+	at = at.Add(2 * longPauseMax)
+	note(1000, "c")
+	if groups["b/000"] != 3*longDeletion || groups["c"] != 1 {
+		t.Errorf("the groups are %v", groups)
+	}
+}
+
+func TestValuesThatFoundNoRoomAreCounted(t *testing.T) {
+	withRig(t, func(r *rig) {
+		keys := r.fill("app/", 10)
+		r.deleteBelow(r.facts(), "app/")
+		r.catchUp(r.t.Context())
+		r.mu.Lock()
+		r.values.dropOldest(keys[0])
+		r.values.dropOldest(keys[1])
+		r.mu.Unlock()
+		if found := r.expectDeleted("app/", time.Time{}, keys[2:]); found.Lost != 2 {
+			t.Errorf("%d values are lost", found.Lost)
+		}
+	})
+}
