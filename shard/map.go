@@ -116,10 +116,13 @@ func (m *Map[V]) describe(call string, err error) error {
 	return nil
 }
 
+// Forever is the TTL of a value that never expires. A write with this TTL removes the key's expiry, and ignores [Options.TTL].
+const Forever time.Duration = message.Forever
+
 // Terms are the conditions of a write.
 type Terms struct {
-	// TTL is how long the value lasts, by the clock of the key's owner. 0 means [Options.TTL], and a write with a negative one
-	// fails with [hearsay.ErrTTL].
+	// TTL is how long the value lasts, by the clock of the key's owner. It may be [Forever], and 0 means [Options.TTL]. If both are 0,
+	// a Put removes the key's expiry, while an Update or an operation keeps it. A write with a negative TTL fails with [hearsay.ErrTTL].
 	TTL time.Duration
 }
 
@@ -171,7 +174,7 @@ func (m *Map[V]) Delete(ctx context.Context, key string) error {
 
 // Update replaces the value of a key with the result of f, and returns the new value. f runs in the caller's goroutine. Its first run may get
 // an outdated value from this member's own copy. If so, or if another write comes between, that run has no effect and f runs again. It should
-// therefore have no side effects.
+// therefore have no side effects. The key keeps its expiry, unless the [Terms] or the [Options] have a TTL.
 //
 // Concurrent updates of a key take turns, and share their round trips. During a turn, other writes of the key wait, but for a second at
 // most. For a key that is very busy, [Map.Op] is quicker.

@@ -22,12 +22,12 @@ type Edit[V any] struct {
 	until  message.Expiry // 0 for the TTL of the call
 }
 
-// Set sets the value, with the TTL that a Put would have.
+// Set sets the value. The key keeps the expiry that it had before the call, unless the [Terms] or the [Options] have a TTL.
 func (e *Edit[V]) Set(value V) {
 	e.Value, e.Found, e.action, e.until = value, true, message.Set, 0
 }
 
-// SetUntil sets the value, which expires at a time, or never if that is zero. Pass e.Expires to keep the expiry of an existing key.
+// SetUntil sets the value, which expires at a time, or never if that is zero. Pass e.Expires to keep the expiry in spite of a TTL.
 func (e *Edit[V]) SetUntil(value V, expires time.Time) {
 	e.Set(value)
 	e.Expires, e.until = expires, message.At(0)

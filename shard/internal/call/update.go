@@ -1,6 +1,7 @@
 package call
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +38,7 @@ type updates struct {
 	grown     chan struct{} // signals that the line has grown
 }
 
-// updater is one place in a line. Its channels have room for the one value that each gets.
+// updater is one place in a line. Its channels have room for the one value that each gets under a lock.
 type updater struct {
 	entry   chan message.Entry
 	edit    chan message.Edit // of Action Leave if the function has failed; closed if the caller is gone
@@ -267,10 +268,10 @@ func (c *Caller) runUnderLock(s *shard, u *updates, callers []*updater, entry me
 		}
 		switch edit.Action {
 		case message.Set:
-			expiry := edit.Expiry
-			if expiry == 0 {
-				expiry = message.After(c.TTL)
+			if !canReplace(edit, last) { // it stays first in line, and its function runs again under the next lock
+				return last, i
 			}
+			expiry := cmp.Or(edit.Expiry, message.After(c.TTL), message.At(entry.Expires))
 			last, entry = edit, message.Entry{Key: entry.Key, Value: string(edit.Value), Found: true, Expires: expiry.From(message.Now())}
 		case message.Remove:
 			last, entry = edit, message.Entry{Key: entry.Key}
@@ -278,6 +279,13 @@ func (c *Caller) runUnderLock(s *shard, u *updates, callers []*updater, entry me
 		}
 	}
 	return last, len(callers)
+}
+
+// canReplace reports whether one swap with an edit that sets a key has the same effect as an earlier edit and then that one. If the
+// edit names no expiry, the owner may keep the one that it finds, so it must first get an earlier edit that changes the expiry.
+func canReplace(set, earlier message.Edit) bool {
+	changesExpiry := earlier.Action == message.Remove || earlier.Expiry != 0
+	return set.Expiry != 0 || !changesExpiry
 }
 
 // awaitEdit waits for a caller's function until the budget is spent. One that keeps no quick caller waiting may take longer, or else

@@ -38,13 +38,19 @@ func (t Term) Before(other Term) bool {
 	return cmp.Or(cmp.Compare(t.N, other.N), cmp.Compare(t.Run, other.Run)) < 0
 }
 
-// Expiry says when a value that is being written expires. The zero value leaves that to the options of the key's owner.
+// Expiry says when a value that is being written expires. The zero value leaves that to the key's owner.
 type Expiry uint64
+
+// Forever is the TTL of a value that never expires.
+const Forever = 1<<63 - 1
 
 // After returns the expiry for a TTL, which counts by the owner's clock. A TTL of 0 gives the zero value.
 func After(ttl time.Duration) Expiry {
-	if ttl <= 0 {
+	switch {
+	case ttl <= 0:
 		return 0
+	case ttl == Forever:
+		return At(0)
 	}
 	return Expiry(max(ttl.Microseconds(), 1)) << 1
 }
