@@ -44,16 +44,29 @@ func (c *Caller) mustHoldBack(owner *roster.Peer, q *message.Request) bool {
 	return s.abandoned[q.Key] >= abandonedKeyMax
 }
 
-// abandon counts a write until its response arrives.
-func (c *Caller) abandon(p *pending, owner *roster.Peer, q *message.Request) {
+// abandon counts a write until its response arrives. wasUncertain says that an earlier attempt may have taken effect.
+//
+// Otherwise a definite response frees the write's client session, as it would have done in time. Without that, each late write would
+// leave a deduplication record at all members of its shard.
+func (c *Caller) abandon(p *pending, owner *roster.Peer, q *message.Request, wasUncertain bool) {
 	s, key, size, total := &c.shards[q.Shard], q.Key, int64(q.Size())+abandonedCost, c.abandonedAt(owner, q.Op)
 	counted := min(size, max(1, abandonedKeyMax-s.addAbandoned(key, size)))
 	total.Add(counted)
+	used := sessionOf(q)
 	go func() {
-		p.wait(c.ctx, nil, message.CallTimeout)
+		r, _ := p.wait(c.ctx, nil, message.CallTimeout)
+		if r.Status != message.Interrupted && !wasUncertain {
+			s.free(used)
+		}
 		s.addAbandoned(key, -size)
 		total.Add(-counted)
 	}()
+}
+
+func (s *shard) free(used session) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sessions = append(s.sessions, used)
 }
 
 // addAbandoned changes the size of a key's abandoned writes, and returns that from before.

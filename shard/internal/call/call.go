@@ -65,7 +65,7 @@ type Caller struct {
 // shard is what a caller remembers of one shard.
 type shard struct {
 	mu       sync.Mutex
-	sessions []*session     // that are not in use
+	sessions []session      // that are not in use
 	seen     replica.Vector // the newest state on which a response has rested
 	updates  map[string]*updates
 	feeds    map[string]*feed
@@ -75,7 +75,12 @@ type shard struct {
 
 // session is a client session, which numbers writes to one shard that follow one another. A member has as many sessions for a shard as
 // it has had concurrent writes to it.
+//
+// A session is used again only if each attempt of its last write has had a definite response. After any other attempt, the write may
+// still arrive, or may have reached two owners. Both must then keep the deduplication record by which a join recognizes the write.
 type session struct{ id, seq uint64 }
+
+func sessionOf(q *message.Request) session { return session{q.Session, q.Seq} }
 
 // holderPatience is how long a member that holds nothing waits for a first holder, whose status may be on its way.
 const holderPatience = 3 * time.Second
@@ -147,23 +152,20 @@ func (c *Caller) try(ctx context.Context, q *message.Request) (r message.Respons
 		return r, false, err
 	}
 	s := &c.shards[q.Shard]
-	var l *session
 	if q.Op.Writes() {
 		c.writing.Add(1)
 		defer c.endWrite()
 		if c.isEnding.Load() {
 			return r, false, ErrClosed
 		}
-		l = s.beginWrite(q)
+		s.beginWrite(q)
 	}
 	r, uncertain, err = c.retry(ctx, q)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// If a write may have reached two owners, its session is not used again, so that both keep the deduplication record by which a join
-	// recognizes it.
-	if l != nil && !uncertain {
-		s.sessions = append(s.sessions, l)
+	if q.Op.Writes() && !uncertain {
+		s.sessions = append(s.sessions, sessionOf(q))
 	}
 	if r.Forgets {
 		maps.DeleteFunc(s.seen, func(writer, n uint64) bool { return q.Seen[writer] == n })
@@ -184,20 +186,19 @@ func (c *Caller) endWrite() {
 }
 
 // beginWrite gives a request its client session, and what else the owner needs to judge it.
-func (s *shard) beginWrite(q *message.Request) (l *session) {
+func (s *shard) beginWrite(q *message.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	var l session
 	if last := len(s.sessions) - 1; last >= 0 {
 		l, s.sessions = s.sessions[last], s.sessions[:last]
 	} else {
-		l = &session{id: roster.RandomID()}
+		l.id = roster.RandomID()
 	}
-	l.seq++
-	q.Session, q.Seq = l.id, l.seq
+	q.Session, q.Seq = l.id, l.seq+1
 	if q.Op == message.Delete || q.Op == message.Run || q.Flags&message.Removes != 0 {
 		q.Seen = maps.Clone(s.seen)
 	}
-	return l
 }
 
 // retry sends a request until an owner has answered it for good.
@@ -228,7 +229,10 @@ func (c *Caller) retry(ctx context.Context, q *message.Request) (_ message.Respo
 			q.Patience = patienceOf(ctx)
 		}
 		owner = view.Peers[view.Owner(q.Shard)]
-		r := c.attempt(ctx, owner, q, message.CallTimeout-waited, pause > 0)
+		r, unanswered := c.attempt(ctx, owner, q, message.CallTimeout-waited, pause > 0)
+		if unanswered != nil && q.Op.Writes() { // the call has run out of time, so no further attempt follows
+			c.abandon(unanswered, owner, q, uncertain)
+		}
 		if r.Status == message.Conflict && uncertain && q.Op == message.Swap {
 			// An earlier owner may have applied the swap, which Update is about to replace.
 			q.Op, q.Seq, q.Value, q.Flags, q.Expiry = message.Withdraw, q.Seq|replica.Withdrawn, nil, 0, 0
@@ -292,10 +296,11 @@ func newPending() *pending {
 	return p
 }
 
-// attempt makes one attempt at a call. owner is nil if the owner is this member, or if there is none.
-func (c *Caller) attempt(ctx context.Context, owner *roster.Peer, q *message.Request, timeout time.Duration, isRetry bool) message.Response {
+// attempt makes one attempt at a call. owner is nil if the owner is this member, or if there is none. If the time runs out
+// first, it also returns the attempt, which may still get its response.
+func (c *Caller) attempt(ctx context.Context, owner *roster.Peer, q *message.Request, timeout time.Duration, isRetry bool) (message.Response, *pending) {
 	if q.Op.Writes() && c.mustHoldBack(owner, q) {
-		return message.Response{Status: message.Moved}
+		return message.Response{Status: message.Moved}, nil
 	}
 	p, _ := c.spare.Get().(*pending)
 	if p == nil {
@@ -315,15 +320,14 @@ func (c *Caller) attempt(ctx context.Context, owner *roster.Peer, q *message.Req
 	case c.Holder != nil:
 		c.Holder.Serve(q, p.reply)
 	default:
-		return message.Response{Status: message.Moved}
+		return message.Response{Status: message.Moved}, nil
 	}
 	r, isAnswered := p.wait(ctx, c.ctx.Done(), timeout)
-	if isAnswered {
-		c.spare.Put(p)
-	} else if q.Op.Writes() {
-		c.abandon(p, owner, q)
+	if !isAnswered {
+		return r, p
 	}
-	return r
+	c.spare.Put(p)
+	return r, nil
 }
 
 func (p *pending) wait(ctx context.Context, closed <-chan struct{}, timeout time.Duration) (_ message.Response, isAnswered bool) {

@@ -23,6 +23,10 @@ const (
 	compactBytes = 4 << 20
 	// compactPause is how long a store waits after a compaction that has failed, since each attempt may fill the disk.
 	compactPause = time.Minute
+	// dedupBytes is about the size of a deduplication record in the files, without the result of an operation.
+	dedupBytes = 32
+	// countInterval is how long a count of the deduplication records is used, since it takes the lock of each shard.
+	countInterval = time.Second
 )
 
 // compaction is the part of a store that frees space.
@@ -32,6 +36,9 @@ type compaction struct {
 	// The writer may use the following fields while no compaction runs.
 	isDue  bool
 	failed time.Time
+
+	dedups  int       // of all shards
+	counted time.Time // when that was so
 }
 
 // compactIfDue starts a compaction if the files have grown too large. Only the writer calls it.
@@ -40,12 +47,15 @@ func (s *Store) compactIfDue() {
 	if s.isRunning.Load() || s.isClosing() || s.Saved() == 0 {
 		return
 	}
-	bytes, files := s.journal.Size()
 	data := s.member.Bytes()
-	isLarge := bytes > 2*data+compactSlack || files > filesMax+int(data>>20)
-	isPressing := !o.leaves(o.reserve()) && bytes > data+data/4+pressingSlack
+	// A compaction also writes the deduplication records, which are no part of the member's bytes. If they did not count here, the
+	// new files could be too large as well, and one compaction would follow the other.
+	if s.hasOutgrown(o, data) {
+		data += int64(s.countDedups()) * dedupBytes
+	}
+	isNeeded := s.isDue || s.hasOutgrown(o, data)
 	fits := o.total == 0 || o.free-data >= o.reserve()/4
-	if !(isLarge || isPressing || s.isDue) || !fits || time.Since(s.failed) < compactPause {
+	if !isNeeded || !fits || time.Since(s.failed) < compactPause {
 		return
 	}
 	s.isRunning.Store(true)
@@ -65,6 +75,25 @@ func (s *Store) compactIfDue() {
 			s.member.Warn(fmt.Errorf("free space in %s: %w", s.cfg.Dir, err))
 		}
 	})
+}
+
+// hasOutgrown reports whether the files are too large or too many for some bytes of data.
+func (s *Store) hasOutgrown(o outlook, data int64) bool {
+	bytes, files := s.journal.Size()
+	isLarge := bytes > 2*data+compactSlack || files > filesMax+int(data>>20)
+	isPressing := !o.leaves(o.reserve()) && bytes > data+data/4+pressingSlack
+	return isLarge || isPressing
+}
+
+// countDedups returns a recent number of the deduplication records of all shards.
+func (s *Store) countDedups() int {
+	if time.Since(s.counted) >= countInterval {
+		s.dedups, s.counted = 0, time.Now()
+		for shard := range s.cfg.Shards {
+			s.member.Visit(shard, func(present *replica.Replica, _ holders.Note) { s.dedups += present.Dedups() })
+		}
+	}
+	return s.dedups
 }
 
 // rewrite writes the header and all copies. Each copy is that of another moment, and has the seq of its last entry until then.
