@@ -220,6 +220,7 @@ func (m *Map[V]) WaitSettled(ctx context.Context) error {
 
 // Close hands this member's keys over to the others, and closes the map. The node's Leave and Shutdown do that for a map that is still open. Calls keep working during
 // the hand-over, which goes on for as long as ctx allows. If ctx has already ended, as that of a signal has, Close allows it 20 s.
+// When that time is over, Close waits up to a second more for the last save, unless the disk is already slow or hangs.
 //
 // A member with a disk keeps its copies there, so that it fetches only the differences when it returns. It hands over just what leaves two running
 // copies of each key, in two zones where possible, and as far as the others have room. [Remove] deletes the files.

@@ -54,6 +54,27 @@ func TestAwaitPassesOnOtherOutcomes(t *testing.T) {
 	})
 }
 
+func TestRunWaitsOnlyWhileOperationsMakeProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var w Watch
+		errLast := errors.New("last")
+		for each, want := range map[time.Duration]error{Limit - time.Second: errLast, Limit + time.Second: ErrHung} {
+			err := w.Run(func() error {
+				for range 2 {
+					end := w.Begin("write")
+					time.Sleep(each)
+					end()
+				}
+				return errLast
+			})
+			if !errors.Is(err, want) {
+				t.Errorf("operations of %v give %v, want %v", each, err, want)
+			}
+			time.Sleep(2 * each)
+		}
+	})
+}
+
 func TestCallsDoNotOvertakeOneThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w Watch

@@ -112,6 +112,21 @@ func (w *Watch) Await(ctx context.Context, wait func(context.Context) error) err
 	return err
 }
 
+// Run calls f and returns its error, unless an operation hangs first. It then returns the error about that operation, and lets f go
+// on. Use it for a stop, which must end even if it cannot save.
+func (w *Watch) Run(f func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- f() }()
+	return w.Await(context.Background(), func(ctx context.Context) error {
+		select {
+		case err := <-done:
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	})
+}
+
 // Call runs f as an operation, and returns its results. After [Limit] it returns an error and lets f
 // go on. Until f has returned, further calls with the same name fail at once, so they cannot overtake
 // it or pile up.

@@ -47,7 +47,7 @@ func (d *Dir) SaveArrivals(a Arrivals) {
 		saved.Last = append(saved.Last, arrival{[]byte(topic), at})
 	}
 	if text, err := json.Marshal(saved); err == nil && len(a) > 0 {
-		_ = os.WriteFile(filepath.Join(d.cfg.Dir, arrivalsFile), text, 0o600) // see arrivalsFile
+		_ = d.writeFile(arrivalsFile, text) // see arrivalsFile
 	}
 }
 

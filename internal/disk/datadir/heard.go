@@ -33,13 +33,14 @@ func (d *Dir) takeHeard() []byte {
 
 // saveHeard writes the file, or removes it if heard is nil.
 func (d *Dir) saveHeard(heard []byte) error {
-	name := filepath.Join(d.cfg.Dir, heardFile)
 	if heard == nil {
+		name := filepath.Join(d.cfg.Dir, heardFile)
+		defer d.Watch.Begin("remove " + name)()
 		_ = os.Remove(name) // there is seldom one, and an outdated one only repeats messages
 		return nil
 	}
 	heard = binary.BigEndian.AppendUint32(heard, crc32.ChecksumIEEE(heard))
-	return os.WriteFile(name, heard, 0o600)
+	return d.writeFile(heardFile, heard)
 }
 
 // wasRunning reports whether the last run has ended without closing the directory, which removes the fence. A node that has never met a member

@@ -18,6 +18,6 @@ func (d *Dir) Verified() []byte {
 // SaveVerified writes the file. A run that has met nobody leaves the last one.
 func (d *Dir) SaveVerified(b []byte) {
 	if len(b) > 0 {
-		_ = os.WriteFile(filepath.Join(d.cfg.Dir, verifiedFile), b, 0o600)
+		_ = d.writeFile(verifiedFile, b)
 	}
 }

@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -26,6 +27,26 @@ func (d *Dir) Probe() error {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())
+}
+
+// Finish runs a step of a stop, which may wait for the disk. If that hangs, the step goes on by itself, and the error wraps
+// [snapshot.ErrDegraded]. A nil directory only runs the step.
+func (d *Dir) Finish(step func() error) error {
+	if d == nil {
+		return step()
+	}
+	err := d.Watch.Run(step)
+	if errors.Is(err, hang.ErrHung) {
+		return fmt.Errorf("%w: %w", snapshot.ErrDegraded, err)
+	}
+	return err
+}
+
+// writeFile writes a file of the directory without a sync, as an operation of its watch.
+func (d *Dir) writeFile(base string, content []byte) error {
+	name := filepath.Join(d.cfg.Dir, base)
+	defer d.Watch.Begin("write " + name)()
+	return os.WriteFile(name, content, 0o600)
 }
 
 // watchedFS makes each call that a save needs an operation of a watch. So a large save is not taken for

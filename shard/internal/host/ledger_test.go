@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -152,7 +153,7 @@ func TestAHolderIsGivenUpWhenItsReplacementHasStopped(t *testing.T) {
 // restart stops a member's disk, if it has one, and returns the member's next run on the same files.
 func (h *Host) restart(t *testing.T, files *snapshottest.Disk, node member.NodeID) *Host {
 	t.Helper()
-	if err := h.disk.close(); err != nil {
+	if err := h.disk.close(context.Background()); err != nil {
 		t.Fatal(err)
 	}
 	next := idleHost(t, h.node)
@@ -161,7 +162,7 @@ func (h *Host) restart(t *testing.T, files *snapshottest.Disk, node member.NodeI
 		t.Fatal(err)
 	}
 	next.disk.start()
-	t.Cleanup(func() { _ = next.disk.close() })
+	t.Cleanup(func() { _ = next.disk.close(context.Background()) })
 	return next
 }
 
