@@ -7,12 +7,13 @@ import (
 	"errors"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
-// The node writes one of these files when it stops, and the agent the other.
+// The node's last save waits for one of these files, and the agent's for the other.
 func TestAStopDoesNotWaitForAFileThatHangs(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
@@ -25,10 +26,15 @@ func TestAStopDoesNotWaitForAFileThatHangs(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := a.Node().Broadcast(t.Context(), hearsay.Message{Topic: "t"}); err != nil { // so that the node has heard something
-				t.Error(err)
-			}
 			thaw := hangAt(t, filepath.Join(cfg.DataDir, file))
+			if file == "heard" {
+				saving := make(chan struct{})
+				go a.disk.opened.SavePosition(time.Hour, func() []byte {
+					close(saving)
+					return []byte("position")
+				})
+				<-saving
+			}
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
 			defer context.AfterFunc(ctx, thaw)() // so that a stop which waits fails the test

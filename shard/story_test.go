@@ -249,9 +249,9 @@ func (s *story) fault() {
 		s.diskFault()
 		return
 	}
-	kinds := 7
+	kinds := 8
 	if s.wild {
-		kinds = 15
+		kinds = 16
 	}
 	switch kind := s.random.IntN(kinds); kind {
 	case 0, 1:
@@ -300,18 +300,20 @@ func (s *story) fault() {
 		s.SetLatency(10*s.latency, slow)
 		s.SetLoss(0.02)
 	case 7:
+		s.breakLink()
+	case 8:
 		lossy := s.pick()
 		s.t.Logf("lossy n%d", lossy)
 		s.SetLoss(0.6, lossy)
 		time.Sleep(time.Duration(s.random.IntN(6000)) * time.Millisecond)
-	case 8:
+	case 9:
 		frozen := s.pick()
 		s.t.Logf("very slow n%d", frozen)
 		s.burst()
 		s.SetLatency(3*time.Second, frozen)
 		time.Sleep(time.Duration(s.random.IntN(8000)) * time.Millisecond)
 		s.SetLatency(s.latency)
-	case 9:
+	case 10:
 		s.calm()
 		alone := s.pick()
 		s.t.Logf("long partition of n%d", alone)
@@ -319,7 +321,7 @@ func (s *story) fault() {
 		time.Sleep(beyondHold)
 		s.burst()
 		s.calm()
-	case 10:
+	case 11:
 		running := s.shuffled()
 		if len(running) < 2 {
 			break
@@ -338,6 +340,33 @@ func (s *story) fault() {
 		time.Sleep(time.Duration(s.random.IntN(20_000)) * time.Millisecond)
 	}
 	s.pause(40)
+}
+
+// breakLink cuts two members off from each other, while both reach all others. Their calls must go on, and so must a hand-over.
+func (s *story) breakLink() {
+	s.calm()
+	ends := s.shuffled()[:2]
+	isOneWay := s.random.IntN(3) == 0
+	s.t.Logf("broken link from n%d to n%d, one way: %t", ends[0], ends[1], isOneWay)
+	s.burst()
+	s.CutOneWay(ends[0], ends[1])
+	if !isOneWay {
+		s.CutOneWay(ends[1], ends[0])
+	}
+	time.Sleep(time.Duration(s.random.IntN(6000)) * time.Millisecond)
+	if s.random.IntN(2) == 0 && len(s.Running()) < 7 {
+		s.t.Logf("add n%d", s.Add())
+		s.settle()
+	}
+	for _, i := range ends {
+		for k := range 3 {
+			s.do(i, call{kind: update, key: fmt.Sprint("set", k), word: fmt.Sprint("link.", s.clock.Add(1))})
+		}
+	}
+	s.burst()
+	if !s.wild { // otherwise the next fault may hit the relay
+		s.calm()
+	}
 }
 
 func (s *story) shuffled() []int {

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 )
@@ -110,7 +109,7 @@ func (p *Peer) sendBundle(b *bundle) {
 	in := field.Bytes{Rest: answer}
 	isWhole := in.Number() == uint64(len(b.calls))
 	failure := message.Interrupted
-	if IsAny(err, errRunOver, hearsay.ErrNoHandler, hearsay.ErrHandlerBusy, hearsay.ErrUnknownMember, hearsay.ErrLeft) {
+	if hasDoneNothing(err) {
 		failure = message.Moved
 	}
 	for _, reply := range b.replies {

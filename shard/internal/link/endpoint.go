@@ -3,7 +3,8 @@
 // Calls and changes travel over one connection for each pair of members, which both use (session.go). Copies of shards take a second
 // one, so that a hand-over delays no call (fetch.go). TCP's own window limits what is in flight. While a peer has no session,
 // because TCP does not reach it, the same messages travel as requests of the node (bundle.go). Only
-// [Peer] makes that choice. RPCs, which are few and small, are always requests (rpc.go).
+// [Peer] makes that choice. RPCs, which are few and small, are always requests (rpc.go). While the peer answers no direct request although it is alive,
+// requests go through a third holder of the map (route.go, relay.go).
 //
 // Each message names the run for which it is meant, since a member that has restarted or reopened the map has nothing of its earlier run.
 package link
@@ -41,6 +42,8 @@ type Roster interface {
 	Learn(...place.Status)
 	// NoteClosed says that the run of a peer has ended.
 	NoteClosed(*Peer)
+	// Relays returns the peers whose statuses announce relays, in a slice that the caller may change.
+	Relays() []*Peer
 }
 
 // Endpoint is one run's end of all links.
@@ -84,6 +87,7 @@ func (e *Endpoint) Serve(s Server) (stop func(), err error) {
 	e.server = s
 	e.handleBundles()
 	e.handlePages()
+	probeRPC.Handle(e, e.onProbe)
 	go func() {
 		for {
 			conn, err := listener.Accept()

@@ -22,9 +22,13 @@ type Peer struct {
 	endpoint *Endpoint
 	ctx      context.Context // ends when the member is no longer reachable
 	cancel   context.CancelFunc
-	requests atomic.Pointer[requests]
 	bundler  bundler
 	copies   copies
+
+	route   atomic.Pointer[route]
+	routing sync.Mutex    // held while the route is replaced
+	doubts  chan struct{} // signals that the route may not work
+	late    atomic.Int64  // the requests that have been in flight for longer than headStart
 
 	session atomic.Pointer[session] // nil while there is none
 	offered chan *session           // that the peer has opened
@@ -37,12 +41,6 @@ type Peer struct {
 
 // Abandoned has the sizes of the unanswered writes to an owner whose callers have given up.
 type Abandoned struct{ Operations, Others atomic.Int64 }
-
-// requests ends the requests to a peer that are in flight.
-type requests struct {
-	ctx context.Context
-	end context.CancelFunc
-}
 
 // Source has the changes for a peer.
 type Source interface {
@@ -58,7 +56,8 @@ func (e *Endpoint) Add(id member.NodeID, run uint64) *Peer {
 	p := &Peer{ID: id, Run: run, endpoint: e, offered: make(chan *session, 1), due: make(chan struct{}, 1)}
 	p.ctx, p.cancel = context.WithCancel(e.ctx)
 	p.copies.dialing = make(chan struct{}, 1)
-	p.Reunite()
+	p.doubts = make(chan struct{}, 1)
+	p.replaceRoute(nil)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.peers[run] = p
@@ -68,8 +67,11 @@ func (e *Endpoint) Add(id member.NodeID, run uint64) *Peer {
 	return p
 }
 
-// Connect keeps a session with the peer whenever TCP reaches it, until the peer is dropped.
-func (p *Peer) Connect() { go p.keepSession() }
+// Connect keeps a session with the peer whenever TCP reaches it, and a route for requests, until the peer is dropped.
+func (p *Peer) Connect() {
+	go p.keepSession()
+	go p.keepRoute()
+}
 
 // Drop ends all that is in flight to the peer.
 func (p *Peer) Drop() {
@@ -83,14 +85,6 @@ func (p *Peer) Drop() {
 
 // Context ends when the peer is dropped, or the map is closed.
 func (p *Peer) Context() context.Context { return p.ctx }
-
-// Reunite ends the requests of the node that are in flight to the peer. Their senders retry.
-func (p *Peer) Reunite() {
-	ctx, end := context.WithCancel(p.ctx)
-	if old := p.requests.Swap(&requests{ctx, end}); old != nil {
-		old.end()
-	}
-}
 
 // Call sends a request to the peer. The request must be valid only until Call returns. With alone, it does not share a
 // request of the node with other calls, which it would delay.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -78,9 +80,20 @@ func (l RPC[In, Out]) Send(ctx context.Context, p *Peer, body In) (answer Out, e
 	return answer, err
 }
 
-// SendToStranger sends an RPC to a member of the cluster that may not have the map open.
-func (l RPC[In, Out]) SendToStranger(ctx context.Context, e *Endpoint, to member.NodeID, body In) (answer Out, err error) {
-	text, err := e.method(l.Name, 0).Call(ctx, e.node, to, enclose(e, 0, body))
+// SendToStranger sends an RPC to a member of the cluster that may not have the map open. With detour, it goes through a random relay if
+// there is one, which works only for [Greeting].
+func (l RPC[In, Out]) SendToStranger(ctx context.Context, e *Endpoint, to member.NodeID, body In, detour bool) (answer Out, err error) {
+	var relays []*Peer
+	if detour {
+		relays = slices.DeleteFunc(e.roster.Relays(), func(p *Peer) bool { return p.ID == to || !p.isDirect() })
+	}
+	var text []byte
+	payload := enclose(e, 0, body)
+	if len(relays) > 0 {
+		text, err = relays[rand.IntN(len(relays))].askFor(ctx, l.Name, relayed{target: to, payload: payload})
+	} else {
+		text, err = e.method(l.Name, 0).Call(ctx, e.node, to, payload)
+	}
 	if err == nil {
 		err = json.Unmarshal(text, &answer)
 	}
@@ -95,29 +108,50 @@ func (verbatim) Decode(b []byte) ([]byte, error) { return b, nil }
 
 func (e *Endpoint) method(name string, limit int) typed.Method[[]byte, []byte] {
 	return typed.Method[[]byte, []byte]{
-		Topic: e.topic + "/" + name, Errors: []error{errRunOver}, Limit: limit, InCodec: verbatim{}, OutCodec: verbatim{},
+		Topic: e.topic + "/" + name, Limit: limit, InCodec: verbatim{}, OutCodec: verbatim{},
+		Errors: []error{errRunOver, errNotRelayed, errTargetClosed},
 	}
 }
 
-// handle answers the requests of a topic. Their senders retry elsewhere, so a node that leaves does not owe them the answers.
+// handle answers the requests of a topic, and relays those for others. Their senders retry elsewhere, so a node that leaves does not
+// owe them the answers.
 func (e *Endpoint) handle(name string, limit int, f func(context.Context, []byte) ([]byte, error)) {
 	e.method(name, limit).Handle(door.WithoutDebt(e.ctx), e.node, f)
+	e.relay(name, limit)
 }
 
-// ask makes a request of the node. It gives up as soon as the peer is no longer reachable, or has been reunited with this member.
+// ask makes a request of the node. It gives up as soon as the peer is no longer reachable, has been reunited with this member, or
+// gets another route.
 func (p *Peer) ask(ctx context.Context, name string, payload []byte, timeout time.Duration) ([]byte, error) {
 	e := p.endpoint
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	defer context.AfterFunc(p.requests.Load().ctx, cancel)()
-	answer, err := e.method(name, 0).Call(ctx, e.node, p.ID, payload)
+	defer p.timeRequest()()
+	way := p.route.Load()
+	defer context.AfterFunc(way.ctx, cancel)()
+	relay := way.relay
+	if relay != nil && !relay.isDirect() { // the next race will find another
+		relay = nil
+	}
+	answer, err := p.send(ctx, relay, name, payload)
 	switch {
-	case IsAny(err, errRunOver, hearsay.ErrNoHandler): // a run has its handlers before anybody knows of it
+	case isClosed(err):
 		e.roster.NoteClosed(p)
 	case err != nil && !errors.Is(err, context.Canceled):
 		e.NoteObstacle(p, err)
+		if relay != nil {
+			p.doubtRoute()
+		}
 	}
 	return answer, err
+}
+
+// isClosed reports whether the error of a request says that the receiver's run has ended. A run has its handlers before anybody knows of it.
+func isClosed(err error) bool { return IsAny(err, errRunOver, hearsay.ErrNoHandler) }
+
+// hasDoneNothing reports whether the error of a request says that the request has had no effect, and will have none.
+func hasDoneNothing(err error) bool {
+	return isClosed(err) || IsAny(err, errNotRelayed, hearsay.ErrHandlerBusy, hearsay.ErrUnknownMember, hearsay.ErrLeft)
 }
 
 // IsAny reports whether an error wraps any of some others.

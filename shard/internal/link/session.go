@@ -62,6 +62,7 @@ type session struct {
 	wake     chan struct{}
 	ended    chan struct{} // closed when all that was in flight has been answered
 	heard    atomic.Bool   // bytes have arrived since the last check
+	answers  atomic.Uint64 // counts the responses, acks and pongs, which show that both directions work
 	// corked is set while the reader has further frames in its buffer. When it has executed them all, it sees to the changes
 	// and the frames that are due.
 	corked, hasChanges, hasFrames atomic.Bool
@@ -79,11 +80,13 @@ type session struct {
 	watchdog *time.Timer // runs while anything is in flight
 	checks   uint64      // by the watchdog
 	silence  time.Duration
+	answered uint64 // answers at the last check, or when the watchdog started
 }
 
 type openCall struct {
-	reply message.Reply
-	check uint64 // the last one before the call
+	reply   message.Reply
+	check   uint64 // the last one before the call
+	isWatch bool   // so no response is due
 }
 
 // buffers has the buffers for writes and for large frames. The garbage collector frees them when a map is idle.
@@ -184,7 +187,7 @@ func (s *session) call(q *message.Request, reply message.Reply) bool {
 	isOpen, isBackedUp := !s.closed, s.queue != nil && len(*s.queue) > queueMax
 	if isOpen && !isBackedUp {
 		s.lastCall++
-		s.calls[s.lastCall] = openCall{reply, s.checks}
+		s.calls[s.lastCall] = openCall{reply, s.checks, q.Op == message.Watch}
 		s.add(frameCall, func(b []byte) []byte { return q.AppendTo(field.AppendNumbers(b, s.lastCall)) })
 		s.watch()
 	}
@@ -204,20 +207,29 @@ func (s *session) call(q *message.Request, reply message.Reply) bool {
 func (s *session) watch() {
 	if s.watchdog == nil {
 		s.silence, s.watchdog = 0, time.AfterFunc(pingAfter, s.check)
+		s.answered = s.answers.Load()
 	}
 }
 
-// check ends a session whose peer is silent, and the calls that the peer has not answered in time.
+// check ends a session whose peer is silent, and the calls that the peer has not answered in time. If the peer answers
+// nothing, it has the route checked before that.
 func (s *session) check() {
 	var late []message.Reply
 	s.mu.Lock()
 	s.checks++
+	isAnswerDue := len(s.batches) > 0
 	for number, c := range s.calls {
+		isAnswerDue = isAnswerDue || !c.isWatch
 		if time.Duration(s.checks-c.check)*pingAfter > message.CallTimeout {
 			late = append(late, c.reply)
 			delete(s.calls, number)
 		}
 	}
+	answers := s.answers.Load()
+	if p := s.peer.Load(); p != nil && isAnswerDue && answers == s.answered {
+		p.doubtRoute()
+	}
+	s.answered = answers
 	s.silence += pingAfter
 	if s.heard.Swap(false) {
 		s.silence = 0
@@ -238,6 +250,17 @@ func (s *session) check() {
 	}
 	if isBroken {
 		s.close()
+	}
+}
+
+// probe sends a ping. The result ends the session unless the peer has answered anything since.
+func (s *session) probe() (closeIfSilent func()) {
+	before := s.answers.Load()
+	s.send(framePing, nothing)
+	return func() {
+		if s.answers.Load() == before {
+			s.close()
+		}
 	}
 }
 
@@ -387,7 +410,9 @@ func (s *session) execute(frame []byte) bool {
 		return s.onAck(message.ReadAck(in))
 	case kind == framePing:
 		s.send(framePong, nothing)
-	case kind != framePong:
+	case kind == framePong:
+		s.answers.Add(1)
+	default:
 		return false
 	}
 	return in.Err == nil
@@ -405,6 +430,7 @@ func (s *session) respond(number uint64, to message.Op, r message.Response) {
 }
 
 func (s *session) onResponse(number uint64, r message.Response) {
+	s.answers.Add(1)
 	s.mu.Lock()
 	c, isOpen := s.calls[number]
 	delete(s.calls, number)
@@ -422,6 +448,7 @@ func (s *session) onBatch(b message.Batch) {
 }
 
 func (s *session) onAck(ack message.Ack) (isDue bool) {
+	s.answers.Add(1)
 	var acked func(message.Ack)
 	s.mu.Lock()
 	if isDue = len(s.batches) > 0; isDue {

@@ -69,6 +69,8 @@ type Status struct {
 	// Agent is set if the member is an agent, and Exposed if it is a program that lets agents serve the keys.
 	Agent   bool `json:",omitzero"`
 	Exposed bool `json:",omitzero"`
+	// Relays is set if the member passes requests on to its peers, and answers the probes by which others choose a route to it.
+	Relays bool `json:",omitzero"`
 	// Since is when the run began, in Unix microseconds by the member's clock.
 	Since int64 `json:",omitzero"`
 }

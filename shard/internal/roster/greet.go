@@ -34,7 +34,7 @@ type reunion uint64
 // A greeting is answered with the statuses of all reachable members, beginning with the receiver's own. Of two members that greet a
 // third, the later thus learns of the earlier. News of a status that stays in its phase needs no such answer.
 var (
-	greeting = link.RPC[reunion, []place.Status]{Name: "greet"}
+	greeting = link.RPC[reunion, []place.Status]{Name: link.Greeting}
 	news     = link.RPC[struct{}, struct{}]{Name: "news"}
 )
 
@@ -49,6 +49,17 @@ func (v *View) AllTold() bool {
 		}
 	}
 	return true
+}
+
+// Relays implements [link.Roster].
+func (r *Roster) Relays() (relays []*link.Peer) {
+	v := r.View()
+	for run, p := range v.Peers {
+		if v.Statuses[run].Relays {
+			relays = append(relays, p.Peer)
+		}
+	}
+	return relays
 }
 
 // newPeer begins to talk to a member. The caller holds mu.
@@ -130,17 +141,19 @@ func (r *Roster) GreetStrangers() {
 	})
 }
 
-// greetStranger tries for as long as the member is alive.
+// greetStranger tries for as long as the member is alive. The link to it may be broken, so every second attempt takes a relay.
 func (r *Roster) greetStranger(m hearsay.Member) {
 	var pause pace.Backoff
+	detour := false
 	for listed := !m.Self; listed && m.State == member.Alive && r.ctx.Err() == nil; m, listed = r.node.LookupID(m.ID) {
 		ctx, cancel := context.WithTimeout(r.ctx, strangerTimeout)
-		statuses, err := greeting.SendToStranger(ctx, r.Endpoint, m.ID, 0)
+		statuses, err := greeting.SendToStranger(ctx, r.Endpoint, m.ID, 0, detour)
 		cancel()
 		if err == nil || link.IsAny(err, hearsay.ErrNoHandler, hearsay.ErrHandlerFailed, hearsay.ErrRefused) {
 			r.Learn(statuses...)
 			return
 		}
+		detour = !detour
 		pause.Wait(r.ctx, nil)
 	}
 }
