@@ -69,6 +69,8 @@ type Peer struct {
 	Away time.Duration
 	// Missed is when the node found that the peer had not returned after a restart of the cluster; zero if it has not.
 	Missed time.Time
+	// Diskless is set if the peer has said that it has no data directory in Epoch.
+	Diskless bool
 }
 
 // The types of records.
@@ -77,10 +79,11 @@ const (
 	recordLeft
 	recordFact
 	recordPeer
-	recordLeave   // follows the record of its peer; earlier releases skip it
-	recordCatchUp // release 0.5 skips it
-	recordAbsence // follows the record of its peer; release 0.11 skips it
-	recordLineage // release 0.11 drops it, since it saves only the records that it knows
+	recordLeave    // follows the record of its peer; earlier releases skip it
+	recordCatchUp  // release 0.5 skips it
+	recordAbsence  // follows the record of its peer; release 0.11 skips it
+	recordLineage  // release 0.11 drops it, since it saves only the records that it knows
+	recordDiskless // follows the record of its peer; release 0.12 skips it
 )
 
 // ErrRecord is returned for a record that is undamaged but does not decode, since another program
@@ -118,6 +121,9 @@ func (s *State) records() iter.Seq[snapshot.Record] {
 				return
 			}
 			if p.State == member.Left && !p.Since.IsZero() && !emit(recordLeave, p.appendLeave(b)) {
+				return
+			}
+			if p.Diskless && !emit(recordDiskless, append(b, p.ID[:]...)) {
 				return
 			}
 			hasAbsence := p.Away > 0 || !p.Missed.IsZero()
@@ -213,6 +219,14 @@ func decode(records []snapshot.Record) (State, error) {
 			if at, found := peers[member.NodeID(r.Payload)]; found && s.Peers[at].State == member.Left {
 				s.Peers[at].Since = time.Unix(int64(binary.BigEndian.Uint64(r.Payload[member.NodeIDSize:])), 0)
 				s.Peers[at].Lapsed = r.Payload[leaveSize-1] == 1
+			}
+		case recordDiskless:
+			ok = len(r.Payload) == member.NodeIDSize
+			if !ok {
+				break
+			}
+			if at, found := peers[member.NodeID(r.Payload)]; found {
+				s.Peers[at].Diskless = true
 			}
 		case recordAbsence:
 			ok = len(r.Payload) == absenceSize

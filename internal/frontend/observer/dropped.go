@@ -52,9 +52,12 @@ func (l *lists) noteAuthor(id member.NodeID) {
 	l.authors[id] = true
 }
 
-// Write returns the input that changes this node's list of dropped members, or nil. It returns each input once. If the
-// machine refuses the input, another member publishes the list.
+// Write returns the input that changes this node's list of dropped members or says that it has no disk, or else nil. It
+// returns each input once. If the machine refuses a list, another member publishes it.
 func (o *Observer) Write() core.Input {
+	if in := o.diskAnswer(); in != nil {
+		return in
+	}
 	in := o.guard.lists.write
 	o.guard.lists.write = nil
 	return in

@@ -63,7 +63,7 @@ func (l Lens) Event(at time.Time, e *core.Event) (view.Event, bool) {
 func (l Lens) UndampedEvent(at time.Time, e *core.Event) (view.Event, bool) {
 	kind, shown := eventKinds[e.Kind]
 	isMeta := kind == view.MetaSet || kind == view.MetaDeleted
-	isHidden := isMeta && e.Key == wire.DroppedKey
+	isHidden := isMeta && wire.IsHiddenKey(e.Key)
 	if !shown || isHidden {
 		return view.Event{}, false
 	}

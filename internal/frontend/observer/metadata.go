@@ -13,8 +13,11 @@ import (
 // MetaOf returns a copy of the metadata of a member as programs see it, whatever the member's state.
 func MetaOf(m *core.Machine, id member.NodeID) map[string][]byte {
 	all := make(map[string][]byte, m.MetaCount(id))
-	m.EachMeta(id, func(key string, value []byte) { all[key] = append([]byte{}, value...) })
-	delete(all, wire.DroppedKey)
+	m.EachMeta(id, func(key string, value []byte) {
+		if !wire.IsHiddenKey(key) {
+			all[key] = append([]byte{}, value...)
+		}
+	})
 	return all
 }
 

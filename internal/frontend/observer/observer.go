@@ -26,6 +26,7 @@ type Observer struct {
 	membersChanged bool // since the last Settle
 	listed         int  // the number of members at the last Settle
 	loaded         bool // whether the node had its cluster's members at the last Settle
+	owesDiskAnswer bool // this node has still to say that it has no disk; see disks.go
 
 	returns returns
 	tables  tables
@@ -43,6 +44,7 @@ func (o *Observer) Note(now time.Time, e *core.Event) {
 		o.guard.noteMeta(e)
 		o.tables.noteMeta(o.lens.Machine, now, e)
 		o.returns.noteMeta(e)
+		o.noteDisk(e)
 	}
 	shown, isShown := o.lens.UndampedEvent(now, e)
 	if !isShown {
@@ -64,7 +66,7 @@ func (o *Observer) Poll(now time.Time) bool {
 	if o.lens.Machine.Len() != o.listed || o.isLoaded() != o.loaded {
 		o.membersChanged = true
 	}
-	return o.membersChanged || o.tables.outdated || o.guard.isDue(now)
+	return o.membersChanged || o.owesDiskAnswer || o.tables.outdated || o.guard.isDue(now)
 }
 
 // Settle emits the remaining events for the steps so far, and updates the guard and the tables. It reports whether the

@@ -2,14 +2,12 @@ package observer
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/core/broadcast"
 	"github.com/hearsay-gossip/hearsay/internal/core/freshness"
 	"github.com/hearsay-gossip/hearsay/internal/core/route"
-	"github.com/hearsay-gossip/hearsay/internal/wire"
 	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
@@ -31,13 +29,9 @@ func (l Lens) Confirm(then func(lacking []view.Member)) *core.Confirm {
 // Candidate returns what is known of a node that asks to be admitted.
 func (l Lens) Candidate(id member.NodeID) view.Candidate {
 	v, _ := l.Machine.Lookup(id)
-	c := view.Candidate{
-		ID: id, Name: string(v.Name), Epoch: uint64(v.Claim.Epoch), Addr: v.Addr, Addrs: v.Addrs(),
-		Meta: make(map[string][]byte, l.Machine.MetaCount(id)),
+	return view.Candidate{
+		ID: id, Name: string(v.Name), Epoch: uint64(v.Claim.Epoch), Addr: v.Addr, Addrs: v.Addrs(), Meta: MetaOf(l.Machine, id),
 	}
-	l.Machine.EachMeta(id, func(key string, value []byte) { c.Meta[key] = slices.Clone(value) })
-	delete(c.Meta, wire.DroppedKey)
-	return c
 }
 
 // WrongClocks returns the members whose wall clocks are wrong, the node itself first. It leaves out

@@ -67,7 +67,9 @@ func (l *Loop) reportOf(e *core.Event) (trace.Report, bool) {
 			r.Value = entry.Value()
 		}
 	case effect.MetaSet:
-		r.News = trace.News{Kind: trace.Metadata, Subject: e.ID, Entry: [2]string{r.Key, r.Value}}
+		if !wire.IsHiddenKey(e.Key) {
+			r.News = trace.News{Kind: trace.Metadata, Subject: e.ID, Entry: [2]string{r.Key, r.Value}}
+		}
 	case effect.MessageReceived:
 		r.Kind = trace.Message
 	case effect.MemberSuspected, effect.MemberDied:
