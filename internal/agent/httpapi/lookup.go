@@ -45,7 +45,7 @@ func lookup(node Node, nameOrID string) (hearsay.Member, error) {
 // then one that is live.
 func memberNamed(node Node, name string) (m hearsay.Member, found bool) {
 	if m, found = node.Lookup(name); found {
-		return m, true
+		return holderOf(node, m), true
 	}
 	for _, other := range node.Members() {
 		if strings.EqualFold(other.Name, name) && (!found || other.Live() && !m.Live()) {
@@ -53,6 +53,20 @@ func memberNamed(node Node, name string) (m hearsay.Member, found bool) {
 		}
 	}
 	return m, found
+}
+
+// holderOf returns the member that holds the name of m. Lookup prefers a namesake that answers, but a request to
+// remove or expel a member is meant for the holder.
+func holderOf(node Node, m hearsay.Member) hearsay.Member {
+	if !m.NameConflict {
+		return m
+	}
+	for _, other := range node.Members() {
+		if other.Name == m.Name && other.Live() && !other.NameConflict {
+			return other
+		}
+	}
+	return m
 }
 
 // listMax is how many members an error names.
