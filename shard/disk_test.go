@@ -123,8 +123,10 @@ func TestHoldersThatCrashedFirstServeNothingOutdated(t *testing.T) {
 	withDisks(t, 5, shard.Options[string]{}, func(t *testing.T, f *fleet) {
 		f.put(0, "k", "old")
 		first := f.homes("k")[:2]
-		f.cutPower(first...)
-		f.settle()
+		for _, i := range first {
+			f.cutPower(i)
+			f.settle()
+		}
 		rest := f.Running()
 		f.put(rest[0], "k", "new")
 		f.cutPower(rest...)

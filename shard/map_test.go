@@ -119,10 +119,10 @@ func TestUnreachableKeyIsNotMissing(t *testing.T) {
 		_, _, err := f.at(asker).Get(t.Context(), "k")
 		wantError(t, err, shard.ErrUnavailable, false)
 		wantError(t, f.at(asker).Delete(t.Context(), "k"), shard.ErrUnavailable, false)
-		f.put(asker, "k", "new")
+		wantError(t, f.at(asker).Put(t.Context(), "k", "new"), shard.ErrUnavailable, false)
 		f.Heal()
 		f.settle()
-		f.expect(asker, "k", "old+new")
+		f.expect(asker, "k", "old")
 	})
 }
 

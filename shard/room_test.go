@@ -99,7 +99,7 @@ func TestMapsLeaveDiskSpaceToTheNode(t *testing.T) {
 	})
 }
 
-func TestADiskThatOthersFillRefusesNewDataAndThenCostsOneCopy(t *testing.T) {
+func TestADiskThatOthersFillWarnsAndThenCostsOneCopy(t *testing.T) {
 	testsize.Medium(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 3, Disks: true})
@@ -123,7 +123,10 @@ func TestADiskThatOthersFillRefusesNewDataAndThenCostsOneCopy(t *testing.T) {
 				}
 			}
 		}
-		wantWrites(smallReserve, shard.ErrFull)
+		wantWrites(smallReserve, nil)
+		if problems := maps[2].Stats().Problems; !slices.Equal(problems, []string{"map-nearly-full"}) {
+			t.Errorf("the member with the short disk has the problems %q", problems)
+		}
 		wantWrites(smallDiskBytes, nil)
 		before := maps[2].Stats().DiskBytes
 		wantWrites(smallReserve/4, nil)
@@ -172,4 +175,39 @@ func TestALargeDiskThatFillsUpWarnsFirstAndThenSaysWhatItLacks(t *testing.T) {
 		free.Store(total)
 		c.Await("the warning has ended without a write", func() bool { return len(m.Stats().Problems) == 0 })
 	})
+}
+
+func TestShortDisksRefuseNewKeysOnlyIfTooFewOthersHaveRoom(t *testing.T) {
+	testsize.Medium(t)
+	for _, c := range []struct {
+		members, short int
+		want           error
+	}{{2, 1, nil}, {2, 2, shard.ErrFull}, {3, 2, shard.ErrFull}, {5, 3, nil}, {5, 4, shard.ErrFull}} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := hearsaytest.New(t, hearsaytest.Options{Nodes: c.members, Disks: true})
+			var disks []*smallDisk
+			var m *shard.Map[string]
+			for i := range c.members {
+				disks = append(disks, &smallDisk{dir: cluster.Dir(i)})
+				m = disks[i].open(t, cluster, i, "m")
+			}
+			putAll := func(prefix string, want error) {
+				t.Helper()
+				for key := range 40 {
+					if err := m.Put(t.Context(), fmt.Sprint(prefix, key), "v"); !errors.Is(err, want) {
+						t.Fatalf("%+v: a write of a key that is %s gets %v", c, prefix, err)
+					}
+				}
+			}
+			putAll("old", nil)
+			for _, d := range disks[:c.short] {
+				d.foreign.Store(smallDiskBytes - smallReserve)
+			}
+			for range 2 { // a member looks at its disk when it writes
+				time.Sleep(10 * time.Second)
+				putAll("old", nil)
+			}
+			putAll("new", c.want)
+		})
+	}
 }

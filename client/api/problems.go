@@ -57,15 +57,16 @@ const (
 // The codes for sharded maps. Programs that embed a node report them too, as they do [ProblemDiskHung], [ProblemDiskFailing] and
 // [FindingDiskLow].
 const (
-	ProblemMapFull        ProblemCode = "map-full"
-	ProblemMapNearlyFull  ProblemCode = "map-nearly-full"
-	ProblemMapUnavailable ProblemCode = "map-unavailable"
-	ProblemMapKeysLost    ProblemCode = "map-keys-lost"
-	ProblemMapCopiesLow   ProblemCode = "map-copies-low"
-	ProblemMapDiskFailing ProblemCode = "map-disk-failing"
-	ProblemMapStalled     ProblemCode = "map-stalled"
-	ProblemMapDown        ProblemCode = "map-down"
-	ProblemMapNotHeld     ProblemCode = "map-not-held"
+	ProblemMapFull          ProblemCode = "map-full"
+	ProblemMapNearlyFull    ProblemCode = "map-nearly-full"
+	ProblemMapUnavailable   ProblemCode = "map-unavailable"
+	ProblemMapKeysLost      ProblemCode = "map-keys-lost"
+	ProblemMapMayLackWrites ProblemCode = "map-may-lack-writes"
+	ProblemMapCopiesLow     ProblemCode = "map-copies-low"
+	ProblemMapDiskFailing   ProblemCode = "map-disk-failing"
+	ProblemMapStalled       ProblemCode = "map-stalled"
+	ProblemMapDown          ProblemCode = "map-down"
+	ProblemMapNotHeld       ProblemCode = "map-not-held"
 )
 
 // The codes for the host and the process.

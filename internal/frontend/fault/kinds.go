@@ -65,6 +65,7 @@ var Kinds = []Kind{
 	{Code: "map-full", Severity: Critical, ofMap: mapFull},
 	{Code: "disk-low", Severity: Warning, Patience: brief, ofNode: diskLow},
 	{Code: "map-nearly-full", Severity: Warning, Patience: brief, ofMap: mapNearlyFull},
+	{Code: "map-may-lack-writes", Severity: Warning, ofMap: mapMayLackWrites},
 	{Code: "map-copies-low", Severity: Warning, Patience: restart, ofMap: mapCopiesLow},
 	{Code: "map-stalled", Severity: Warning, ofMap: mapStalled},
 }
@@ -149,10 +150,14 @@ func mapFull(m *sharding.Status) string {
 // mapNearlyFull leaves out a cache, which is meant to be full.
 func mapNearlyFull(m *sharding.Status) string {
 	if m.Scarcity != "" && !m.Full {
-		return fmt.Sprintf("the map %q will soon refuse writes, because %s", m.Name, m.Scarcity)
+		return fmt.Sprintf("the map %q may soon refuse writes, because %s", m.Name, m.Scarcity)
 	}
 	isNear := m.MaxBytes > 0 && float64(m.Bytes) >= float64(m.MaxBytes)*nearlyFull/100
 	return causeIf(isNear && !m.Full && !m.Cache, "the map %q uses more than %d %% of its memory limit of %s", m.Name, nearlyFull, plaintext.Size(m.MaxBytes))
+}
+
+func mapMayLackWrites(m *sharding.Status) string {
+	return causeIf(m.LacksWritesOf != "", "the map %q may lack writes that only the silent members %s have", m.Name, m.LacksWritesOf)
 }
 
 func mapCopiesLow(m *sharding.Status) string {

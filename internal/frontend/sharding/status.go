@@ -57,8 +57,8 @@ type Status struct {
 	Keys, OwnedKeys            int
 	Bytes, MaxBytes, DiskBytes int64
 	Full                       bool    // it refuses writes that add data
-	Shortage                   string  // set if it does so for lack of disk space
-	Scarcity                   string  // set if it will soon lack disk space
+	Shortage                   string  // set if it does so because too few disks have room
+	Scarcity                   string  // set if its own disk lacks room, or will soon
 	CallsPerSecond             float64 // that it has served in the last few seconds
 
 	Owned int // shards
@@ -66,6 +66,8 @@ type Status struct {
 	// which no reachable member has a complete copy.
 	Unsettled, Unavailable []int
 	WaitsFor               string // for whom the unavailable shards wait, as text for people
+	// LacksWritesOf names silent members that may have writes which the shards that it serves lack, as text for people.
+	LacksWritesOf string
 	// FewestCopies is the least number of running copies among the available shards that it owns; 0 if it owns none.
 	// ExpectedCopies is Copies, unless the map has never had that many members.
 	FewestCopies, ExpectedCopies int

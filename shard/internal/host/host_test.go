@@ -69,8 +69,6 @@ func verdictOf(s *shard) replication.Verdict {
 	switch {
 	case s.Primary().IsWaiting():
 		return replication.Waiting
-	case !s.IsComplete():
-		return replication.Incomplete
 	case s.host.lost.Load() > 0:
 		return replication.Partial
 	}

@@ -57,9 +57,9 @@ func TestAClaimantHeedsWhatOnlyItsPeerKnowsOfTheMap(t *testing.T) {
 		want   replication.Verdict
 	}{
 		"nothing":                   {want: replication.Whole},
-		"an absent holder":          {answer: message.Promises{Holders: holders.List{{Disk: 3}}}, want: replication.Incomplete},
+		"an absent holder":          {answer: message.Promises{Holders: holders.List{{Disk: 3}}}, want: replication.Waiting},
 		"a loss":                    {answer: message.Promises{MayHaveHadKeys: true}, want: replication.Partial},
-		"that it may lack members":  {status: place.Status{Unsure: true}, want: replication.Incomplete},
+		"that it may lack members":  {status: place.Status{Unsure: true}, want: replication.Waiting},
 		"a holder that has replied": {answer: message.Promises{Disk: 3, Holders: holders.List{{Disk: 3}}}, want: replication.Whole},
 	} {
 		withPeer(t, func(t *testing.T, s *shard, p *peer, far *link.Endpoint) {

@@ -23,6 +23,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
+	"github.com/hearsay-gossip/hearsay/transport"
 )
 
 // Server is the part of a member that holds shards. Serve and Apply must not wait for the network.
@@ -126,6 +127,9 @@ func (e *Endpoint) dial(p *Peer, purpose byte) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, helloTimeout)
 	defer cancel()
 	conn, err := e.node.Dial(ctx, p.ID, e.listenerName())
+	if p.ctx.Err() == nil && !errors.Is(err, hearsay.ErrGone) {
+		p.hasRefused.Store(transport.Refused(err))
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -33,6 +33,8 @@ type Peer struct {
 	session atomic.Pointer[session] // nil while there is none
 	offered chan *session           // that the peer has opened
 
+	hasRefused atomic.Bool // see [Peer.HasRefused]
+
 	source  atomic.Pointer[Source]
 	due     chan struct{} // signals changes while there is no session
 	pumping sync.Mutex    // held while a batch is taken from the source, so that batches leave in their order
@@ -82,6 +84,9 @@ func (p *Peer) Drop() {
 	delete(e.peers, p.Run)
 	delete(e.accepted, p.Run)
 }
+
+// HasRefused reports whether the peer's host has refused the last connection, as it does when the process has ended.
+func (p *Peer) HasRefused() bool { return p.hasRefused.Load() }
 
 // Context ends when the peer is dropped, or the map is closed.
 func (p *Peer) Context() context.Context { return p.ctx }

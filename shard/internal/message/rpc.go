@@ -33,6 +33,16 @@ type Promise struct {
 	// Saved is set for a copy that was complete in an earlier run. Next is that of a [holders.Copy].
 	Saved bool     `json:",omitzero"`
 	Next  []uint64 `json:",omitempty"`
+	// Recent is set for a complete copy, unless the member runs release 0.12.
+	Recent Recent `json:",omitzero"`
+}
+
+// Recent names the members that have had a shard since a member last saw it placed. They may have writes which that member's copy lacks.
+type Recent struct {
+	Holders   []uint64 // as in a [holders.Copy]
+	Primaries []uint64 // runs
+	// IsDoubted is set if the member has served the shard although some of them were silent.
+	IsDoubted bool `json:",omitzero"`
 }
 
 // Offer proposes that a member follows a shard.

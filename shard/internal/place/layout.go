@@ -47,16 +47,31 @@ func (m Members) resting() (all []Resting) {
 
 // sumOfBadDisks is a part of [Layout.Sum], since the health of disks decides who stands in.
 func (m Members) sumOfBadDisks() (sum uint64) {
+	heedsShort := m.heedsShort()
 	for run, c := range m.Statuses {
 		sum += uint64(c.Health) * (run << 2)
+		if c.Short && heedsShort {
+			sum += run << 4
+		}
 	}
 	return sum
+}
+
+// heedsShort reports whether others stand in for disks that are short of space. Release 0.12 does not know of those, and members must
+// agree on the sum.
+func (m Members) heedsShort() bool {
+	for _, c := range m.Statuses {
+		if c.Protocol < 2 {
+			return false
+		}
+	}
+	return true
 }
 
 // Home is a member that should have a shard.
 type Home struct {
 	Run uint64
-	// StandsIn is set if the member has the shard only in place of one that rests, or whose disk is bad. It is left out if it
+	// StandsIn is set if the member has the shard only in place of one that rests, or whose disk is bad or short of space. It is left out if it
 	// has no room.
 	StandsIn bool
 	// Stays is set if the member still has the shard when all have finished copying and draining.
@@ -86,7 +101,7 @@ func New(shards, copies int) *Layout {
 // IsFor reports whether the layout, and whatever an owner decides by it, stays the same with these members.
 func (l *Layout) IsFor(m Members) bool {
 	alike := func(a, b Status) bool {
-		hasSameDisk := a.Health == b.Health && a.NamesNoPeer == b.NamesNoPeer
+		hasSameDisk := a.Health == b.Health && a.Short == b.Short && a.NamesNoPeer == b.NamesNoPeer
 		return hasSameDisk && a.Phase == b.Phase && a.Unsure == b.Unsure && a.GivenUp == b.GivenUp
 	}
 	return l.Missing == m.Missing && maps.EqualFunc(l.Statuses, m.Statuses, alike) &&

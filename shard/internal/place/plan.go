@@ -71,10 +71,15 @@ func (l *Layout) plan(counts func(Phase) bool, resting []Resting) [][]Home {
 	}
 	limit := shareLimit(len(l.Homes), l.copies, len(byID))
 	worst := l.worstThatWorks()
+	heedsShort := l.copies > 1 && l.heedsShort()
 	plan := make([][]Home, len(l.Homes))
 	for shard, regular := range assign(preferred, min(l.copies, len(byID)), limit) {
 		candidates := slices.DeleteFunc(slices.Concat(preferred[shard], running[shard]), func(s *seat) bool { return !s.runs() })
-		for _, s := range standIn(regular, candidates, l.copies, limit, worst) {
+		homes := standIn(regular, candidates, l.copies, limit, worst)
+		if heedsShort {
+			homes.addRoom(candidates)
+		}
+		for _, s := range homes {
 			plan[shard] = append(plan[shard], Home{Run: s.Run, StandsIn: !slices.Contains(regular, s)})
 		}
 	}
@@ -165,4 +170,19 @@ func standIn(regular, candidates seats, copies, limit int, worst Health) seats {
 		}
 	}
 	return homes
+}
+
+// addRoom adds candidates until two disks have room, if any of the members is short of space.
+//
+// It passes over no candidate that is short itself. A stand-in would otherwise lose the shard as soon as that has filled its disk, and
+// get it again as soon as it has discarded it. The primary just leaves out those that are short already.
+func (all *seats) addRoom(candidates seats) {
+	isShort := func(s *seat) bool { return s.Short }
+	works := func(s *seat) bool { return s.Disk != 0 && s.Health != Failed }
+	hasRoom := func(s *seat) bool { return works(s) && !s.Short }
+	if !slices.ContainsFunc(*all, isShort) {
+		return
+	}
+	for all.count(hasRoom) < 2 && all.take(candidates, works) {
+	}
 }

@@ -37,7 +37,7 @@ const (
 )
 
 // Protocol is the version of the messages between members.
-const Protocol = 1
+const Protocol = 2
 
 // Status is the member status: what a member says about its run, which lasts from Open to Close. It travels as JSON.
 type Status struct {
@@ -55,6 +55,8 @@ type Status struct {
 	Cache    bool   `json:",omitzero"`
 	Disk     uint64 `json:",omitzero"` // identifies the member's files; 0 if it has none
 	Health   Health `json:",omitzero"`
+	// Short is set while the disk has no room for more data. It still saves overwrites and deletions. Unlike Full, it refuses no write by itself.
+	Short bool `json:",omitzero"`
 	// NamesNoPeer is set while the disk does not work, and has copies but names no other holder. After a crash, the member would
 	// serve them without the writes that others have acknowledged since.
 	NamesNoPeer bool `json:"Unaware,omitzero"`

@@ -38,8 +38,6 @@ func (p *Primary) Admit(c Call) Admission {
 		c.Refuse(message.Incomplete, p.awaits)
 	case isWrite && p.hasApplied(c):
 		p.repeat(c)
-	case !s.complete && c.Op != message.Put: // all other calls depend on the key's value, which the copy may lack
-		c.Refuse(message.Incomplete, p.awaits)
 	case isWrite && p.lacksSecondCopy():
 		c.Refuse(message.Full, s.env.NameOf(p.fullStandIn.Status().ID))
 	case isWrite && p.isBackedUp():

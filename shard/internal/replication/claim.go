@@ -41,6 +41,8 @@ type Claim struct {
 	round *Round
 	// promises are the answers of the round's peers.
 	promises []message.Promise
+	// gap is what the live copies may lack, as of the last verdict.
+	gap gap
 }
 
 // NewRound returns a round without claims among the members of a view.
@@ -91,6 +93,9 @@ func (s *Shard) HandleClaim(from place.Status, t message.Term) (p message.Promis
 	s.Promise(t)
 	p = message.Promise{
 		Granted: true, Seen: maps.Clone(s.copy.Seen), Complete: s.complete, Writer: s.writer, Saved: s.IsSaved(), Next: s.note.Next,
+	}
+	if s.complete {
+		p.Recent = s.recent
 	}
 	s.writer = replica.Dot{}
 	if s.IsEmpty() {
@@ -179,6 +184,9 @@ func (c *Claim) TakeOver(isFull bool, now uint64) Verdict {
 		return Failed
 	}
 	verdict, awaits := c.judge(isFull)
+	if verdict == Failed {
+		return Failed
+	}
 	if verdict != Waiting {
 		if r.view.IsCache {
 			c.dropIfForked()
@@ -190,7 +198,8 @@ func (c *Claim) TakeOver(isFull bool, now uint64) Verdict {
 		}
 	}
 	salvage := s.salvage
-	s.becomePrimary(r.view.Layout, verdict, awaits)
+	s.noteGap(c.gap, verdict)
+	s.becomePrimary(c, verdict, awaits)
 	if verdict == Partial && salvage != nil {
 		s.primary.rescue(salvage, now)
 	}

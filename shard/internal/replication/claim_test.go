@@ -93,13 +93,13 @@ func TestAClaimantWithoutALiveCopyServesOnlyIfNobodyCanHaveMore(t *testing.T) {
 		want    Verdict
 	}{
 		"nobody is absent":                {want: Whole},
-		"a holder has just gone":          {absent: holders.List{{Disk: 3}}, want: Incomplete},
+		"a holder has just gone":          {absent: holders.List{{Disk: 3}}, want: Waiting},
 		"a holder of an earlier run":      {absent: holders.List{{Disk: 3, Unseen: true}}, want: Waiting},
-		"one that was behind then":        {absent: holders.List{{Disk: 3, Unseen: true, Behind: true}}, want: Incomplete},
+		"one that was behind then":        {absent: holders.List{{Disk: 3, Unseen: true, Behind: true}}, want: Waiting},
 		"one that may have returned":      {absent: holders.List{{Disk: 3, Unseen: true, Behind: true, Alone: true}}, want: Waiting},
 		"a holder is given up":            {absent: holders.List{{Disk: 3, GivenUp: true}}, want: Partial},
-		"a member is suspected":           {change: func(a *attempt) { a.view.Missing = 1 }, want: Incomplete},
-		"a node may lack members":         {change: func(a *attempt) { a.isUnsure = true }, want: Incomplete},
+		"a member is suspected":           {change: func(a *attempt) { a.view.Missing = 1 }, want: Waiting},
+		"a node may lack members":         {change: func(a *attempt) { a.isUnsure = true }, want: Waiting},
 		"its own copy is live after all":  {absent: holders.List{{Disk: 3}}, change: func(a *attempt) { a.complete = true }, want: Whole},
 		"a saved copy, and one absent":    {isSaved: true, absent: holders.List{{Disk: 3}}, want: Whole},
 		"a saved copy, and two absent":    {isSaved: true, absent: holders.List{{Disk: 3}, {Disk: 4}}, want: Waiting},

@@ -52,6 +52,7 @@ func (p *Primary) notePlaced() {
 	}
 	if p.allMatch(p.reconfigured) {
 		p.isPlaced = true
+		p.shard.forgetFormerHomes()
 		p.shard.env.Changed()
 	}
 }

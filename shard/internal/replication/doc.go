@@ -15,6 +15,7 @@
 //	follow.go   the follower's side
 //	claim.go    how a member becomes the primary
 //	verdict.go  whether the copies that a claim has found are complete
+//	vanish.go   whether they are, when the primary and a follower have vanished together
 //	ledger.go   which other members have files, and which of them may have more
 //	release.go  when a member may discard its copy
 //
@@ -66,7 +67,8 @@
 //     with its deduplication records, and each call takes effect at the moment when a primary executes it. A primary saves a change only
 //     when a follower has it, so it brings nothing new when it returns from a crash.
 //  4. A copy is complete only if it includes a complete copy of a running member, if it includes all copies on disks that package holders
-//     asks for, or if a claim has found none while no member was absent. Only a Put is served from an incomplete copy.
+//     asks for, or if a claim has found none while no member was absent. No call is served from any other copy. Nor is a complete copy
+//     served if the primary and a follower have both stopped with disks that may have later writes.
 //  5. A vector never forgets a dot. Expiry is a deletion by the primary, so a later primary's clock cannot undo it. A caller sends the
 //     newest state that it has seen with each deletion, and the primary refuses if it lacks that.
 //  6. The driver checks the limits of memory before it proposes a change.

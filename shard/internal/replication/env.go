@@ -16,6 +16,8 @@ type Env interface {
 	NewWriter() uint64
 	// NameOf returns the name of a member, for the text of an error.
 	NameOf(member.NodeID) string
+	// FateOf returns what the failure detector says about a member that is not in the view.
+	FateOf(member.NodeID) Fate
 	// AwaitsOthers reports whether a member that is not in the view may still return with copies, from its disk or from behind a partition.
 	AwaitsOthers() bool
 

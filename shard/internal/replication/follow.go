@@ -12,8 +12,8 @@ import (
 // HandleOffer answers a primary that wants this member as a follower. snapshot is the primary's copy with the offered vector, or nil.
 // The member follows if its copy then equals the primary's. It refuses if it would lose anything, and the primary then claims the shard again.
 func (s *Shard) HandleOffer(primary place.Status, o message.Offer, snapshot *replica.Replica) message.Verdict {
-	own := message.Holding{Seen: s.copy.Seen, Complete: s.complete}
-	if o.Term.Before(s.promised) || hasMore(own, o) {
+	hasMore := !o.Seen.Includes(s.copy.Seen) || (s.complete && !o.Complete)
+	if o.Term.Before(s.promised) || hasMore {
 		return message.Refused
 	}
 	defer s.check()
@@ -31,15 +31,8 @@ func (s *Shard) HandleOffer(primary place.Status, o message.Offer, snapshot *rep
 	s.setNote(note.Complete, note.Next)
 	s.noteFellowFollowers()
 	s.complete = o.Complete
+	s.recent.IsDoubted = false // the new primary has judged that
 	return message.Accepted
-}
-
-// hasMore reports whether one copy has changes that another lacks, or is complete while the other is not.
-func hasMore(one, other message.Holding) bool {
-	if one.Complete && !other.Complete {
-		return true
-	}
-	return !other.Seen.Includes(one.Seen)
 }
 
 // Export returns a snapshot of the copy for the primary or the claimant of a term, or nil if that is not the promised term.

@@ -63,12 +63,11 @@ func TestAPrimaryLetsNobodyDiscardACopyThatHasMore(t *testing.T) {
 		held message.Holding
 		want message.Advice
 	}{
-		"nothing new":     {message.Holding{}, message.Discard | message.Unavailable},
-		"another change":  {message.Holding{Seen: replica.Vector{7: 1}}, message.AskAgain},
-		"a complete copy": {message.Holding{Complete: true}, message.AskAgain},
+		"nothing new":    {message.Holding{Complete: true}, message.Discard},
+		"another change": {message.Holding{Seen: replica.Vector{7: 1}}, message.AskAgain},
 	} {
 		a := claimant(t)
-		a.view.Missing, a.view.Peers = 1, map[uint64]Peer{2: &silentPeer{}}
+		a.view.Peers = map[uint64]Peer{2: &silentPeer{}}
 		a.finish()
 		got := a.HandleReport(place.Status{Run: 2}, a.view.Sum, c.held)
 		if got != c.want || (a.primary == nil) != (c.want == message.AskAgain) {
@@ -95,14 +94,10 @@ func TestAPrimaryReleasesACopyOnlyWhenItIsNotNeeded(t *testing.T) {
 		"the member is suspected":       {place.Status{Run: 5}, 2, nil, message.AskAgain},
 		"too few disks work":            {onDisk, 3, func(p *Primary, _ *message.Report) { p.failedDisks = "n1" }, message.Keep},
 		"the shard is moving":           {onDisk, 2, func(p *Primary, _ *message.Report) { p.isPlaced = false }, message.AskAgain},
-		"the primary waits for others":  {onDisk, 9, func(p *Primary, _ *message.Report) { p.isWaiting = true }, message.Keep},
+		"the primary waits for others":  {onDisk, 9, func(p *Primary, _ *message.Report) { p.isWaiting = true }, message.Keep | message.Unavailable},
 		"the primary has stepped down":  {onDisk, 2, func(p *Primary, _ *message.Report) { p.shard.StepDown() }, message.AskAgain},
 		"the member has another layout": {onDisk, 2, func(_ *Primary, r *message.Report) { r.Layout++ }, message.AskAgain},
 		"the member has a later term":   {onDisk, 2, func(_ *Primary, r *message.Report) { r.Holdings[0].Term.N = 1000 }, message.AskAgain},
-
-		"the primary's copy is incomplete": {
-			onDisk, 2, func(p *Primary, _ *message.Report) { p.shard.complete = false }, message.Discard | message.Unavailable,
-		},
 	} {
 		p := primaryOfThree(t)
 		s := p.shard

@@ -3,6 +3,7 @@ package replication
 import (
 	"slices"
 
+	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
@@ -19,11 +20,13 @@ type Primary struct {
 	shard *Shard
 	// asked is the layout whose members have answered the claim.
 	asked *place.Layout
-	// isWaiting is set if the primary serves nothing and copies nothing, because that would be in vain until absent members return.
+	// isWaiting is set if the primary serves nothing and copies nothing until absent members return.
 	//
-	// Invariant: it then has no followers, and its copy is incomplete.
+	// Invariant: it then has no followers. Otherwise its copy is complete.
 	isWaiting bool
-	// awaits names the members that it waits for, if the copy is incomplete.
+	// silent are the members that may have writes which the copy lacks, if the verdict was Doubtful.
+	silent holders.List
+	// awaits names the silent members, or those for which the primary waits.
 	awaits string
 
 	followers []*Progress
@@ -64,19 +67,22 @@ type Primary struct {
 }
 
 // becomePrimary begins to serve the shard, whose copy includes all that a claim has found.
-func (s *Shard) becomePrimary(asked *place.Layout, v Verdict, awaits string) {
+func (s *Shard) becomePrimary(c *Claim, v Verdict, awaits string) {
 	s.assert(s.primary == nil, "a member becomes the primary once in a term")
-	s.complete = v == Whole || v == Partial
 	canContinue := s.writer.N > 0 && s.copy.Seen.Has(s.writer)
 	if !canContinue {
 		s.writer = replica.Dot{Writer: s.env.NewWriter()}
 	}
-	p := &Primary{shard: s, asked: asked, awaits: awaits, replicated: none, committed: none, readable: none, disk: newDurable(s)}
+	p := &Primary{shard: s, asked: c.round.view.Layout, awaits: awaits, replicated: none, committed: none, readable: none, disk: newDurable(s)}
 	s.primary = p
 	if v == Waiting {
 		p.isWaiting, p.isPlaced = true, true
 		return
 	}
+	if v == Doubtful {
+		p.silent = c.gap.vanished
+	}
+	s.complete = true
 	s.dropSalvage()
 	s.env.Resized()
 	p.reconfigure()
@@ -106,7 +112,7 @@ func (s *Shard) StepDown() {
 func (p *Primary) check() {
 	s := p.shard
 	s.assert(s.primary == p, "a primary does nothing after it has stepped down")
-	s.assert(!p.isWaiting, "a primary that waits commits nothing")
+	s.assert(s.complete && !p.isWaiting, "only a complete copy is served")
 	s.assert(p.committed <= p.readable, "a committed change is readable")
 	s.assert(p.readable <= p.replicated, "a readable change is replicated")
 	s.assert(p.replicated <= p.last(), "a replicated change has been proposed")
@@ -119,7 +125,7 @@ func (p *Primary) check() {
 // IsWaiting reports whether the primary serves nothing until absent members return.
 func (p *Primary) IsWaiting() bool { return p.isWaiting }
 
-// Awaits names the members for which the primary waits, if its copy is incomplete.
+// Awaits names the members for which the primary waits. If it serves, they are silent members that may have writes which it lacks.
 func (p *Primary) Awaits() string { return p.awaits }
 
 // Copies returns how many members get each change, including this one.
@@ -141,6 +147,33 @@ func (p *Primary) FullFollower() Peer {
 		}
 	}
 	return nil
+}
+
+// WhoLacksSpace returns a member whose disk is short of space, if too few of the shard's disks have room for more data. Otherwise it
+// returns nil. Two disks are enough, or one if at most two members have any. isShort is set if this member's own disk is short.
+func (p *Primary) WhoLacksSpace(isShort bool) (short *place.Status) {
+	v := p.shard.view
+	all, withRoom := 0, 0
+	count := func(of *place.Status, isShort bool) {
+		switch {
+		case of.Disk == 0:
+			return
+		case isShort:
+			short = of
+		case of.Health != place.Failed:
+			withRoom++
+		}
+		all++
+	}
+	count(&v.Self, isShort)
+	for _, f := range p.followers {
+		status := f.peer.Status()
+		count(status, status.Short)
+	}
+	if withRoom >= min(all, 2) || (v.isPair && withRoom == 1) {
+		return nil
+	}
+	return short
 }
 
 // last returns the index of the last change.
@@ -183,8 +216,14 @@ func (p *Primary) propose(c replica.Change) {
 	s.env.Proposed(c.Item)
 }
 
-// Tick takes a stand-in as a follower once it has room again. The driver calls it every second or so.
+// Tick looks for the changes that come without a new layout. The driver calls it every second or so. The primary may step down.
 func (p *Primary) Tick() {
+	if len(p.silent) > 0 {
+		if verdict, _ := p.shard.judgeGap(p.silent); verdict == Waiting { // they have turned out to have crashed
+			p.shard.StepDown()
+			return
+		}
+	}
 	if p.fullStandIn != nil && !p.fullStandIn.Status().Full {
 		p.reconfigure()
 	}
@@ -204,6 +243,9 @@ func (p *Primary) reconfigure() {
 				p.fullStandIn = peer
 				continue
 			}
+			if home.StandsIn && peer.Status().Short && len(p.followers) > 0 { // it would add no disk with room
+				continue
+			}
 			f = newProgress(p, peer)
 		}
 		f.status, f.standsIn = s.view.Statuses[home.Run], home.StandsIn
@@ -215,7 +257,7 @@ func (p *Primary) reconfigure() {
 			f.dismiss()
 		}
 	}
-	hasNewNote := s.setNote(s.complete, names)
+	hasNewNote := s.setNote(true, names)
 	if hasNewNote || p.disk.synced == none {
 		p.awaitNote()
 	}

@@ -50,6 +50,9 @@ func (s *Shard) HandleAdvice(primary place.Status, r Report, advice message.Advi
 		}
 	}
 	s.advice = advice
+	if s.IsAdvised() && !s.IsUnavailable() {
+		s.forgetFormerHomes()
+	}
 	return s.IsAdvised()
 }
 
@@ -65,7 +68,7 @@ func (s *Shard) HandleReport(from place.Status, layoutSum uint64, held message.H
 		return message.AskAgain
 	}
 	advice := p.advise(from, held)
-	if advice != message.AskAgain && !s.complete {
+	if advice != message.AskAgain && p.isWaiting {
 		advice |= message.Unavailable
 	}
 	return advice
@@ -80,7 +83,7 @@ func (p *Primary) mustClaimAgain(held message.Holding) bool {
 	if p.isWaiting { // it has joined nothing, and claims the shard again with each new layout
 		return false
 	}
-	return hasMore(held, message.Holding{Seen: s.copy.Seen, Complete: s.complete})
+	return !s.copy.Seen.Includes(held.Seen)
 }
 
 // advise decides whether a member is to keep a copy that has nothing new.

@@ -17,6 +17,7 @@ type bareEnv struct{ t *testing.T }
 
 func (bareEnv) NewWriter() uint64           { return 99 }
 func (bareEnv) NameOf(member.NodeID) string { return "n" }
+func (bareEnv) FateOf(member.NodeID) Fate   { return Stopped }
 func (bareEnv) AwaitsOthers() bool          { return false }
 func (bareEnv) Changed()                    {}
 func (bareEnv) Resized()                    {}

@@ -59,6 +59,9 @@ type Shard struct {
 	// Invariant: it is empty unless following is set.
 	awaited []awaited
 
+	// recent are the members that may have writes which the copy lacks; see vanish.go.
+	recent message.Recent
+
 	// advice is the primary's answer to this member's last report, or AskAgain if a report is due.
 	advice message.Advice
 	// edition counts the events that make the answer to an earlier report obsolete.
@@ -150,15 +153,15 @@ func (s *Shard) IsPlaced() bool {
 // IsUnavailable reports whether the shard's primary is known to lack a complete copy.
 func (s *Shard) IsUnavailable() bool {
 	if s.primary != nil {
-		return !s.complete
+		return s.primary.isWaiting
 	}
-	followsIncomplete := s.following && !s.complete
+	followsIncomplete := s.following && !s.complete // a primary of release 0.12 copies an incomplete shard, too
 	return followsIncomplete || s.advice&message.Unavailable != 0
 }
 
 // IsSettled reports whether the shard is placed, and this member lacks nothing of it that it should have.
 func (s *Shard) IsSettled() bool {
-	lacksKeys := s.IsInUse() && !s.complete
+	lacksKeys := s.IsInUse() && s.IsUnavailable()
 	return s.IsPlaced() && !lacksKeys
 }
 
@@ -183,11 +186,12 @@ func (s *Shard) SetView(v *View) {
 	s.view = v
 	s.forgetAdvice()
 	s.noteFellowFollowers()
+	s.noteHomes()
 	switch {
 	case s.primary == nil:
 	case !s.IsOwn():
 		s.StepDown()
-	case !s.complete: // a new claim may find a complete copy, or that there is none
+	case s.primary.isWaiting, len(s.primary.silent) > 0: // a new claim may find what the copy lacks, or that nobody has it
 		s.StepDown()
 	default:
 		s.primary.reconfigure()
@@ -247,11 +251,5 @@ func (s *Shard) setNote(complete bool, next []uint64) (hasChanged bool) {
 
 // NoteHolders saves that some further holders may have a later state than this member's copy. It reports whether the note has changed.
 func (s *Shard) NoteHolders(others ...uint64) (hasChanged bool) {
-	next := slices.Clip(s.note.Next) // the log may still hold the old slice
-	for _, holder := range others {
-		if !slices.Contains(next, holder) {
-			next = append(next, holder)
-		}
-	}
-	return s.setNote(s.note.Complete, next)
+	return s.setNote(s.note.Complete, with(s.note.Next, others...))
 }

@@ -15,11 +15,11 @@ type Verdict uint8
 
 // The verdicts. With all but the first two, the claimant has become the primary.
 const (
-	Failed      Verdict = iota // the claim no longer stands
+	Failed      Verdict = iota // the claim no longer stands, or cannot be judged yet
 	MustCollect                // some copies have changes that the claimant lacks
 	Whole                      // the copies have every acknowledged write
+	Doubtful                   // they may lack some that silent members have; the shard is served, and the doubt is reported
 	Partial                    // they may lack some, which nobody will bring back; the shard is served, and the loss is counted
-	Incomplete                 // a member that has only just been lost may have more; the shard takes only a Put meanwhile
 	Waiting                    // the shard serves nothing, and nothing is copied, until members return
 )
 
@@ -36,6 +36,10 @@ func (c *Claim) judge(isFull bool) (_ Verdict, awaits string) {
 	if c.hasLiveCopy() {
 		if isFull && c.canLeaveOnOtherDisks() {
 			return Waiting, "a member that has stopped, since the others have no room for its keys"
+		}
+		c.gap = c.findGap()
+		if len(c.gap.vanished) > 0 {
+			return c.shard.judgeGap(c.gap.vanished)
 		}
 		return Whole, ""
 	}
@@ -90,14 +94,11 @@ func (c *Claim) judgeSaved(copies []holders.Copy) (_ Verdict, awaits string) {
 // judgeNoCopy judges a shard of which no reachable member has a complete copy. It is either out of reach, lost, or new.
 func (r *Round) judgeNoCopy() (_ Verdict, awaits string) {
 	awaited := r.absent.Where(holders.Holder.IsAwaited)
-	isStillStarting := func(h holders.Holder) bool { return h.Unseen && h.MayHaveMore() }
 	mayBeOutOfReach := len(awaited) > 0 || r.view.Missing > 0 || r.isUnsure
 	mayHaveExisted := r.mayHaveHadKeys || len(r.absent) > 0
 	switch {
-	case slices.ContainsFunc(awaited, isStillStarting): // it has not been back since a stop of all members
-		return Waiting, namesOf(awaited)
 	case mayBeOutOfReach:
-		return Incomplete, namesOf(awaited)
+		return Waiting, namesOf(awaited)
 	case mayHaveExisted:
 		return Partial, ""
 	}

@@ -32,6 +32,8 @@ type View struct {
 	Peers    map[uint64]*Peer        // the other reachable members, by run
 	// Absent are the members that are suspected, or dead but possibly behind a partition.
 	Absent []place.Status
+	// Refusing are the members that are not reachable, and whose hosts had refused the last connection before that.
+	Refusing []member.NodeID
 	// MayHaveHadKeys is set once some member has gone that may have had keys.
 	MayHaveHadKeys bool
 	// Rival is a holder of the other kind that precedes all of this member's kind, or nil; see kinds.go.
@@ -66,7 +68,8 @@ type Roster struct {
 
 type heardStatus struct {
 	place.Status
-	heard time.Time
+	heard      time.Time
+	hasRefused bool // see [View.Refusing]
 }
 
 const (
@@ -220,7 +223,7 @@ func (r *Roster) Learn(statuses ...place.Status) {
 	for _, c := range statuses {
 		isOwn := c.ID == r.self.ID && r.holds
 		if !isOwn && c.Phase != place.Waiting && c.Compare(r.statuses[c.ID].Status) > 0 {
-			r.statuses[c.ID], isNews = heardStatus{c, time.Now()}, true
+			r.statuses[c.ID], isNews = heardStatus{Status: c, heard: time.Now()}, true
 		}
 	}
 	if isNews {
@@ -284,6 +287,11 @@ func (r *Roster) refresh() {
 	}
 	r.sift(v)
 	havePeersChanged := r.updatePeers(v.Statuses)
+	for id, c := range r.statuses {
+		if c.hasRefused && r.peers[c.Run] == nil {
+			v.Refusing = append(v.Refusing, id)
+		}
+	}
 	epoch := r.node.Self().Epoch // it rises if the node has had to outrank an earlier run
 	if r.updateAwaits(v.Statuses) || epoch != r.self.Epoch {
 		r.self.Epoch = epoch
@@ -309,6 +317,10 @@ func (r *Roster) refresh() {
 func (r *Roster) updatePeers(present map[uint64]place.Status) (changed bool) {
 	for run, p := range r.peers {
 		if _, stays := present[run]; !stays {
+			if c := r.statuses[p.ID]; c.Run == run {
+				c.hasRefused = p.HasRefused()
+				r.statuses[p.ID] = c
+			}
 			p.Drop()
 			delete(r.peers, run)
 			r.formerKeys, changed = true, true
