@@ -40,7 +40,7 @@ func (m *Mutant) RunTest(root, dir string) (End, error) {
 	if err != nil {
 		return End{}, err
 	}
-	cmd := exec.Command("go", "test", "-vet=off", "-failfast", "-overlay", list, m.Test)
+	cmd := exec.Command("go", append([]string{"test", "-vet=off", "-failfast", "-overlay", list}, strings.Fields(m.Test)...)...)
 	cmd.Dir = root
 	out, err := cmd.CombinedOutput()
 	if _, failed, found := strings.Cut(string(out), "--- FAIL: "); found {

@@ -27,7 +27,7 @@ type Mutant struct {
 	Near string
 	// Oracle: only a broken guarantee counts, and no inner invariant.
 	Oracle bool
-	// Test names a package whose tests must fail, since no schedule is long enough to show the mutant.
+	// Test names a package whose tests must fail, since the swarm cannot show the mutant. Flags of go test may follow the name.
 	Test  string
 	files []file
 }
