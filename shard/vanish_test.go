@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
@@ -53,6 +54,7 @@ func TestALossIsAProblemUntilTheKeysAreBack(t *testing.T) {
 		f.cutPower(both...)
 		f.Heal()
 		time.Sleep(time.Minute)
+		synctest.Wait()
 		f.retire(third, both...)
 		f.settle()
 		if f.lost() == 0 || !f.hasProblem("map-keys-lost") {

@@ -85,6 +85,7 @@ var Kinds = []Kind{
 	{Code: api.ProblemMemoryLow, Severity: warning, patience: brief, ofLoad: true, rule: memoryLow},
 	shared(api.FindingDiskLow),
 	shared(api.ProblemMapNearlyFull),
+	shared(api.ProblemMapMayLackWrites),
 	shared(api.ProblemMapCopiesLow),
 	shared(api.ProblemMapStalled),
 	{Code: api.ProblemDataInMemory, Severity: warning, rule: func(s *Sight) finding { return finding{cause: s.DataInMemory} }},

@@ -37,7 +37,7 @@ type Promise struct {
 	Recent Recent `json:",omitzero"`
 }
 
-// Recent names the members that have had a shard since a member last saw it placed. They may have writes which that member's copy lacks.
+// Recent names the members that have had a shard since a member's copy last caught up. They may have writes which that copy lacks.
 type Recent struct {
 	Holders   []uint64 // as in a [holders.Copy]
 	Primaries []uint64 // runs

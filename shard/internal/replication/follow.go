@@ -32,6 +32,7 @@ func (s *Shard) HandleOffer(primary place.Status, o message.Offer, snapshot *rep
 	s.noteFellowFollowers()
 	s.complete = o.Complete
 	s.recent.IsDoubted = false // the new primary has judged that
+	s.forgetFormerHomes()
 	return message.Accepted
 }
 

@@ -10,7 +10,7 @@ import (
 
 // A write is committed by the primary and its fastest follower, so the copy of a third member is complete, but may lack the latest writes.
 // That does no harm while one of the two remains. If both vanish, the third must not take the keys that it lacks for missing, since their
-// disks will bring them back. Each member therefore remembers who has had the shard since it was last placed, and tells a claimant.
+// disks will bring them back. Each member therefore remembers who has had the shard since its own copy last caught up, and tells a claimant.
 
 // Fate is what the failure detector says about a member that is not reachable.
 type Fate uint8
@@ -45,7 +45,8 @@ func with(list []uint64, numbers ...uint64) []uint64 {
 	return list
 }
 
-// forgetFormerHomes is called when the shard has been placed, so that its present homes have all that the former ones had.
+// forgetFormerHomes is called when this member's copy has all that the former homes had. That is so when it has become the primary, has
+// begun to follow one, or has learnt that the shard is placed.
 func (s *Shard) forgetFormerHomes() {
 	if !s.recent.IsDoubted {
 		s.recent = message.Recent{}
@@ -61,8 +62,8 @@ type gap struct {
 	recent message.Recent
 }
 
-// findGap looks at all live copies. One that lacks nothing is enough, since the others may just not have heard that the shard was
-// placed. But if an earlier primary has gone on in spite of a gap, that stays until one of the vanished members is back.
+// findGap looks at all live copies. One that lacks nothing is enough, since the others may just not have heard that the shard has
+// been placed. But if an earlier primary has gone on in spite of a gap, that stays until one of the vanished members is back.
 func (c *Claim) findGap() gap {
 	s := c.shard
 	var gaps []gap
@@ -134,6 +135,7 @@ func (s *Shard) noteGap(g gap, v Verdict) {
 		s.recent.IsDoubted = true
 	case Whole, Partial:
 		s.recent.IsDoubted = false
+		s.forgetFormerHomes()
 	default:
 	}
 }
