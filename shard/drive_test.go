@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/internal/base/diskspace"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot/snapshottest"
 	"github.com/hearsay-gossip/hearsay/shard"
@@ -27,6 +28,7 @@ type disk struct {
 	boots   int
 	hung    chan struct{} // closed when a hang ends; nil if there is none
 	written int
+	isShort bool // it has no room for more data, but still takes writes
 }
 
 func (f *fleet) disk(i int) *disk {
@@ -58,6 +60,16 @@ func (d *disk) edit(f func(*disk)) {
 
 func (d *disk) fill() { d.edit(func(d *disk) { d.files.SetFull(true) }) }
 
+// space returns the room on a large disk, which has less than the node's reserve while it is short.
+func (d *disk) space(string) diskspace.Space {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.isShort {
+		return diskspace.Space{Free: 900 << 20, Total: 1 << 40}
+	}
+	return diskspace.Space{Free: 1 << 40, Total: 1 << 40}
+}
+
 func (d *disk) hang() {
 	d.edit(func(d *disk) {
 		if d.hung == nil {
@@ -70,6 +82,7 @@ func (d *disk) hang() {
 func (d *disk) mend() {
 	d.edit(func(d *disk) {
 		d.files.SetFull(false)
+		d.isShort = false
 		if d.hung != nil {
 			close(d.hung)
 			d.hung = nil
@@ -265,7 +278,18 @@ func (s *story) diskFault() {
 	s.calm()
 	s.burst()
 	i := s.pick()
-	switch kind := s.random.IntN(10); kind {
+	switch kind := s.random.IntN(13); kind {
+	case 10: // two disks have room, so no write may fail
+		for _, short := range s.shuffled()[2:] {
+			s.t.Logf("short disk at n%d", short)
+			s.disk(short).edit(func(d *disk) { d.isShort = true })
+			s.burst()
+		}
+		time.Sleep(time.Duration(s.random.IntN(8000)) * time.Millisecond)
+		s.burst()
+		s.calm()
+	case 11, 12:
+		s.crashTwo()
 	case 0:
 		s.t.Logf("full disk at n%d", i)
 		s.disk(i).fill()
@@ -315,6 +339,28 @@ func (s *story) diskFault() {
 		s.outage(kind)
 		s.outages.Add(1)
 	}
+}
+
+// crashTwo cuts the power of two members at once, while a third lags. Their shards are unavailable until one of them is back.
+func (s *story) crashTwo() {
+	running := s.shuffled()
+	two, lagging := running[:2], running[2]
+	s.t.Logf("power cut of %v, while n%d lags", two, lagging)
+	s.SetLatency(10*s.latency, lagging)
+	s.burst()
+	s.outages.Add(1)
+	s.wasCut = true
+	s.markCrashed(two...)
+	s.cutPower(two...)
+	s.SetLatency(s.latency)
+	for _, i := range two {
+		time.Sleep([]time.Duration{0, 5 * time.Second, 70 * time.Second}[s.random.IntN(3)])
+		s.burst()
+		s.t.Logf("start n%d", i)
+		s.start(i)
+	}
+	s.calm()
+	s.outages.Add(1)
 }
 
 // outage stops all members in one of several ways, and starts them again one by one.

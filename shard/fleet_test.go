@@ -40,7 +40,7 @@ func newFleet(t *testing.T, cluster hearsaytest.Options, options func(i int) sha
 		}
 		opts := options(i)
 		if cluster.Disks {
-			opts = shard.WithDisk(opts, f.disk(i).mount())
+			opts = shard.WithSpace(shard.WithDisk(opts, f.disk(i).mount()), f.disk(i).space)
 		}
 		m, err := shard.Open(ctx, node, "m", opts)
 		if err != nil {

@@ -74,7 +74,7 @@ type story struct {
 	limited bool // some members have little memory
 
 	outages  atomic.Int64 // counts the beginnings and ends of stops of all members
-	wasCut   bool         // all members have lost power, so writes that had failed may have returned late
+	wasCut   bool         // two or all members have lost power, so writes that had failed may have returned late
 	expiry   time.Time    // of the last brief key
 	oldDisks map[int]*snapshottest.Disk
 	watched  sync.Map    // the last entry of watchedKey at each node

@@ -127,6 +127,7 @@ func (n *node) isClosing() bool { return n.status.Phase >= place.Draining }
 func (n *node) enter(next place.Phase) {
 	n.world.log("%v: is %v", n, next)
 	n.status.Phase = next
+	n.hasServed = n.hasServed || next == place.Serving
 	n.amend()
 }
 

@@ -26,7 +26,8 @@ type oracle struct {
 	isOrderly bool
 	// hasLost is set once a primary has counted a loss.
 	hasLost bool
-	// hasEndedUnsaved is set once a run has ended while its disk did not work, so that it could not save who went on.
+	// hasEndedUnsaved is set once a run could not save who went on without it, because its disk did not work, or all members
+	// but one crashed together.
 	hasEndedUnsaved bool
 	// isAloneUnnoticed is set if a member has served alone beside others that were joining or leaving, until the map has settled.
 	// Those others may not have saved yet that it is needed after a power cut; see "Exceptions" in package shard.
@@ -53,6 +54,7 @@ type history struct {
 	term *term          // its latest as the primary
 	// layoutView is the view that brought the present layout.
 	layoutView    *replication.View
+	hasServed     bool
 	hasLackedRoom bool
 	released      replica.Vector // the changes that a primary has told it to discard
 }
@@ -357,7 +359,11 @@ func (c *change) follows(earlier *change) bool {
 	return c == earlier
 }
 
+// noteEnd notes the exceptions to guarantee 7 that the end of a run brings.
 func (w *world) noteEnd(n *node) {
+	if w.isAloneUnnoticed && !n.hasServed {
+		w.isLinearizable, w.isOrderly = false, false
+	}
 	if n.log != nil && n.log.disk.hasFailed {
 		w.hasEndedUnsaved, w.isLinearizable = true, false
 	}

@@ -304,6 +304,8 @@ func (s *schedule) drawCrash(n *node) {
 	others := s.running()
 	if s.hasDisks && len(others) > 1 && s.oneIn(3) {
 		s.isLinearizable = false
+		s.isAloneUnnoticed = len(others) == 2
+		s.hasEndedUnsaved = s.hasEndedUnsaved || s.isAloneUnnoticed
 		others[s.random.IntN(len(others))].crash()
 	}
 }
