@@ -56,6 +56,7 @@ type finding struct {
 	count, total int32
 	kind         effect.Kind
 	path         effect.Path
+	hasRestarted bool
 }
 
 // Note records an event that the machine of the node self has just reported.
@@ -96,6 +97,7 @@ func (j *Journal) Note(now member.Time, self member.NodeID, e *core.Event) {
 
 func (c *history) add(now member.Time, e *core.Event) {
 	found := finding{claim: e.Claim, by: e.By, count: int32(e.Count), total: int32(e.Total), kind: e.Kind, path: e.Path}
+	found.hasRestarted = e.Former != 0 && e.Former != e.Claim.Epoch
 	if last := len(c.notes) - 1; last >= 0 && c.notes[last].finding == found {
 		c.notes[last].last = now
 		c.notes[last].times++
@@ -154,7 +156,7 @@ func (l Lens) step(about member.NodeID, n *note) view.Step {
 		By: n.by, ByName: l.name(n.by), Path: n.path.String(), Count: int(n.count), Total: int(n.total),
 		Elapsed: n.elapsed.Round(time.Microsecond), Reason: n.reason, Context: n.context, Epoch: uint64(n.claim.Epoch), Incarnation: uint64(n.claim.Incarnation),
 	}
-	s.Text = sentences[n.kind](&step{s, about}, n.by == l.ID)
+	s.Text = sentences[n.kind](&step{s, about, n.hasRestarted}, n.by == l.ID)
 	if n.kind == effect.MemberReported && n.reason != view.OK.String() && !l.Machine.Doubts(n.by, about) {
 		s.Text += "; this report has ended"
 	}

@@ -12,7 +12,8 @@ import (
 // step is a step of an explanation, with the member that it is about.
 type step struct {
 	view.Step
-	about member.NodeID
+	about        member.NodeID
+	hasRestarted bool
 }
 
 // by returns the name of the other party, or the beginning of its ID.
@@ -82,11 +83,12 @@ var sentences = map[effect.Kind]func(s *step, own bool) string{
 	effect.MemberCrashed: func(*step, bool) string { return "has crashed: its host refuses TCP connections" },
 	effect.MemberLeft:    func(*step, bool) string { return "has left" },
 	effect.MemberSettled: func(*step, bool) string { return "has stayed for long enough to be relied on again" },
-	effect.MemberJoined: func(s *step, _ bool) string {
-		return fmt.Sprintf("is back: epoch %d", s.Epoch)
-	},
+	effect.MemberJoined:  func(*step, bool) string { return "is back" },
 	effect.MemberUpdated: func(s *step, _ bool) string {
-		return fmt.Sprintf("restarted, or changed its name or address: epoch %d, incarnation %d", s.Epoch, s.Incarnation)
+		if s.hasRestarted {
+			return "has restarted"
+		}
+		return fmt.Sprintf("refuted a suspicion, or changed its name or address: incarnation %d", s.Incarnation)
 	},
 	effect.MemberReported: func(s *step, own bool) string {
 		who, what := s.by(), map[string]string{"ok": "serves", "slow": "is slow for", "failing": "fails"}[s.Reason]

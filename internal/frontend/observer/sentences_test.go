@@ -3,7 +3,9 @@ package observer
 import (
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/internal/core"
 	"github.com/hearsay-gossip/hearsay/internal/core/effect"
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/view"
 )
 
@@ -20,6 +22,20 @@ func TestSentencesCountOneAndMany(t *testing.T) {
 	} {
 		if got := sentences[tt.kind](&step{Step: view.Step{ByName: "n2", Count: tt.count, Total: tt.total}}, false); got != tt.want {
 			t.Errorf("%v: %q, want %q", tt.kind, got, tt.want)
+		}
+	}
+}
+
+func TestOnlyANewEpochIsCalledARestart(t *testing.T) {
+	for former, want := range map[member.Epoch]string{
+		460680016000: "has restarted",
+		460680016454: "refuted a suspicion, or changed its name or address: incarnation 2",
+	} {
+		var h history
+		h.add(0, &core.Event{Kind: effect.MemberUpdated, Claim: member.Claim{Epoch: 460680016454, Incarnation: 2}, Former: former})
+		s := &step{Step: view.Step{Epoch: 460680016454, Incarnation: 2}, hasRestarted: h.notes[0].hasRestarted}
+		if got := sentences[effect.MemberUpdated](s, false); got != want {
+			t.Errorf("after epoch %d: %q, want %q", former, got, want)
 		}
 	}
 }
