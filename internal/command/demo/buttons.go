@@ -31,6 +31,7 @@ type state struct {
 	Loss   float64     `json:"loss"`
 	Load   load        `json:"load"`
 	Trails []trailHead `json:"trails"`
+	Map    mapView     `json:"map"`
 }
 
 type stateNode struct {
@@ -39,6 +40,7 @@ type stateNode struct {
 	Running bool   `json:"running"`
 	Paused  bool   `json:"paused"`
 	Serves  bool   `json:"serves"` // the page: it cannot be ended
+	Holds   bool   `json:"holds"`  // a share of the map
 }
 
 // outcome is the result of an order.
@@ -100,10 +102,10 @@ func answer(w http.ResponseWriter, status int, body any) {
 
 func (p *page) state() state {
 	f := p.cluster.look(entry{})
-	s := state{Cut: f.cut, Loss: p.cluster.network.faults.Load().loss, Load: p.cluster.load(), Nodes: make([]stateNode, len(f.nodes)), Trails: p.cluster.heads()}
+	s := state{Cut: f.cut, Loss: p.cluster.network.faults.Load().loss, Load: p.cluster.load(), Nodes: make([]stateNode, len(f.nodes)), Trails: p.cluster.heads(), Map: f.sharded}
 	for i := range f.nodes {
 		n := &f.nodes[i]
-		s.Nodes[i] = stateNode{p.cluster.places[i].identity.ID().String(), n.name, n.running, n.frozen, n.serves}
+		s.Nodes[i] = stateNode{p.cluster.places[i].identity.ID().String(), n.name, n.running, n.frozen, n.serves, n.holds}
 	}
 	return s
 }
@@ -148,11 +150,22 @@ func works(n *seen) bool { return n.running && !n.frozen }
 
 // victim returns a node that may be ended or paused.
 func (p *page) victim(o order) (i int, name string, err error) {
-	i, name, err = p.choose(o, func(n *seen) bool { return works(n) && !n.serves })
+	f := p.cluster.look(entry{})
+	candidates := slices.DeleteFunc(p.cluster.running(), func(i int) bool { return i == server })
+	victims := namesOf(f.victimsAmong(candidates), p.cluster.nameAt)
+	i, name, err = p.choose(o, func(n *seen) bool { return slices.Contains(victims, n.name) })
 	if err == nil && i == server {
 		err = fmt.Errorf("%s: %w", name, errServes)
 	}
 	return i, name, err
+}
+
+// ifHolds returns a sentence to append if a node holds the map, and else nothing.
+func (p *page) ifHolds(i int, sentence string) string {
+	if slices.Contains(p.holders(), i) {
+		return " " + sentence
+	}
+	return ""
 }
 
 func (p *page) kill(_ context.Context, o order) (outcome, error) {
@@ -163,7 +176,8 @@ func (p *page) kill(_ context.Context, o order) (outcome, error) {
 	if p.cluster.node(i) == nil {
 		return outcome{}, fmt.Errorf("%s: %w", name, errDown)
 	}
-	return outcome{Said: name + " has crashed. Soon a probe fails, and a suspicion spreads. Then set a key and restart " + name +
+	return outcome{Said: name + " has crashed. Soon a probe fails, and a suspicion spreads." + p.ifHolds(i, "Its shards of the map move to other nodes.") +
+		" Then set a key and restart " + name +
 		", to see how it catches up."}, p.cluster.kill(i)
 }
 
@@ -189,7 +203,8 @@ func (p *page) restart(ctx context.Context, o order) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	return outcome{Said: name + " is back. It knows a few addresses; all other nodes hear of it by gossip."}, p.cluster.start(context.WithoutCancel(ctx), i)
+	return outcome{Said: name + " is back. It knows a few addresses; all other nodes hear of it by gossip." + p.ifHolds(i, "It takes its shards of the map back.")},
+		p.cluster.start(context.WithoutCancel(ctx), i)
 }
 
 func (p *page) cut(context.Context, order) (outcome, error) {
@@ -257,6 +272,7 @@ func (p *page) event(ctx context.Context, o order) (outcome, error) {
 func (p *page) service(ctx context.Context, o order) (outcome, error) {
 	mortal := func(n *seen) bool { return works(n) && !n.serves }
 	return p.tell(ctx, o, trace.Metadata, mortal, func(i int, node *hearsay.Node, text string) (string, error) {
+		p.cluster.places[i].presetOnly.Store(false)
 		services, err := p.servicesOf(node)
 		if err == nil { // the text makes each registration a change
 			err = services.Register(discover.Service{Name: "web", Port: servicePort + i, Tags: []string{"demo"}, Meta: map[string]string{"greeting": text}})

@@ -81,6 +81,8 @@ type place struct {
 	turn     sync.Mutex // held while the node is started or ended
 	epoch    uint64
 	away     atomic.Bool // it is down or frozen; for hooks, which must not wait for a lock
+	// presetOnly is set while it offers only the services that it starts with. They get no trail.
+	presetOnly atomic.Bool
 
 	addr    netip.AddrPort
 	node    *hearsay.Node   // nil while it does not run
@@ -178,6 +180,11 @@ func (c *cluster) run(ctx context.Context, i int, cfg hearsay.Config) (node *hea
 			return nil, nil, err
 		}
 		reach.Serve(context.Background(), node) // as agents do; ends with the node
+		if c.page != nil {
+			if err := c.page.equip(ctx, i, node); err != nil {
+				return nil, nil, errors.Join(err, c.end(node))
+			}
+		}
 		return node, func() error { return c.end(node) }, nil
 	}
 	a, err := agent.Start(ctx, c.page.agent(&cfg))
@@ -387,6 +394,9 @@ func (c *cluster) close() error {
 	c.mu.Lock()
 	c.closed = true
 	c.mu.Unlock()
+	if c.page != nil {
+		c.page.rest()
+	}
 	errs := make([]error, len(c.places))
 	var all sync.WaitGroup
 	for i := range c.places {

@@ -11,5 +11,6 @@
 //	Story     a script on a cluster, told in prose or as one JSON object
 //	Live      the same faults by hand, on a terminal and on a page
 //	page      the node that is an agent and serves the dashboard, with buttons
+//	carts     a client of a sharded map, with a ledger of its writes and a record of the shards that move
 //	trails    who told whom each update, suspicion and death, from the reports of package trace
 package demo

@@ -189,6 +189,7 @@ func (m *model) pickVictim() (int, bool) {
 		m.say("", errFew)
 		return 0, false
 	}
+	victims = m.frame.victimsAmong(victims)
 	return victims[m.rand.IntN(len(victims))], true
 }
 

@@ -87,6 +87,41 @@ func press(m *model, key rune) {
 	m.onFrame()
 }
 
+func TestTheViewCountsTheWritesToTheMap(t *testing.T) {
+	m, p := started(t, NodesMin)
+	p.frame.sharded = mapView{
+		Name: "carts", Summary: "9 of 256 shards are moving", Shares: []mapShare{{Name: "bob", Shards: 200}, {Name: "eve", Shards: 56}},
+		Writes: tally{Acknowledged: 7, ReadBack: 4, Missing: 1, Unavailable: 2, Failed: 3},
+	}
+	for _, want := range []string{"7 writes acknowledged, 4 read back, 1 missing, 2 unavailable; 3 others failed", "9 of 256 shards are moving"} {
+		m.onFrame()
+		if screen := strip(m.draw()); !strings.Contains(screen, want) {
+			t.Errorf("the view lacks %q:\n%s", want, screen)
+		}
+	}
+	p.frame.sharded.Settled = true
+	m.onFrame()
+	if screen := strip(m.draw()); !strings.Contains(screen, "shards: bob 200, eve 56") {
+		t.Errorf("the view lacks the owners:\n%s", screen)
+	}
+}
+
+func TestARandomKillPrefersHoldersButSparesTheLastThree(t *testing.T) {
+	m, p := started(t, 8)
+	for _, i := range []int{0, 2, 4, 6, 7} {
+		p.frame.nodes[i].holds = true
+	}
+	m.onFrame()
+	var left []int
+	for range 6 {
+		press(m, 'k')
+		left = append(left, len(slices.DeleteFunc(m.running(), func(i int) bool { return !p.frame.nodes[i].holds })))
+	}
+	if want := []int{4, 3, 3, 3, 3, 2}; !slices.Equal(left, want) {
+		t.Errorf("holders after each kill: %v, want %v", left, want)
+	}
+}
+
 func TestTheNodesAreStartedOneByOne(t *testing.T) {
 	p := newProp(NodesMin)
 	m := newModel(t.Context(), p, NodesMin, 1)

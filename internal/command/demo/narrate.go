@@ -38,6 +38,7 @@ func (c *cluster) narrate(ctx context.Context, w io.Writer) error {
 	_, read := c.journal.since(0)
 	told := make(map[int]int) // by trail: how many nodes it had when it was written
 	rows := newRows()
+	toldMove := 0 // the ID of the last one
 	for t.Err == nil && sleep.For(ctx, narrateEvery) {
 		var fresh []notice
 		fresh, read = c.journal.since(read)
@@ -61,6 +62,12 @@ func (c *cluster) narrate(ctx context.Context, w io.Writer) error {
 			t.Printf("%s  %s. %s\n", moment(began, a.began), a.title, strings.Join(a.sentences, " "))
 		}
 		told = kept
+		for _, m := range f.sharded.Moves {
+			if m.ID > toldMove {
+				toldMove = m.ID
+				t.Printf("%s  map %s: %s So far: %s.\n", moment(began, m.Time), mapName, m.Text, f.sharded.Writes)
+			}
+		}
 	}
 	return t.Err
 }

@@ -58,12 +58,15 @@ func (now *circumstances) outlookOf(t *trail, all []*trail) outlook {
 		}
 	}
 	for _, other := range slices.Backward(all) {
-		if other.replaces(t) {
+		if other.replaces(t) && !now.isLost(other) {
 			return outlook{ending: fmt.Sprintf("Replaced by a later update: %s.", other.title)}
 		}
 	}
 	if t.news.Kind == trace.Metadata && ours && !now.ranAt(subject, t.began) {
 		return outlook{ending: "This no longer spreads, because the node that published it has stopped."}
+	}
+	if now.isLost(t) {
+		return outlook{ending: "Lost with the nodes that had it. All of them have stopped, and the nodes of this demo have no disks."}
 	}
 	// A node that starts later gets the stored data, but no earlier message or accusation.
 	isStored := t.news.Kind == trace.Fact || t.news.Kind == trace.Metadata
@@ -71,6 +74,16 @@ func (now *circumstances) outlookOf(t *trail, all []*trail) outlook {
 		// A member does not report what is said about itself.
 		return t.has(i) || i == subject || (!isStored && !now.ranAt(i, t.began))
 	})}
+}
+
+// isLost reports whether each node that has learnt some news has stopped since.
+func (now *circumstances) isLost(t *trail) bool {
+	for i, at := range t.heard {
+		if now.ranAt(i, at) {
+			return false
+		}
+	}
+	return true
 }
 
 // ranAt reports whether a node has been running since some time.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -26,16 +27,27 @@ type page struct {
 	http    string // where to serve it
 	version string // of the program
 
+	carts    atomic.Pointer[carts] // nil until the load is started
+	stopWork context.CancelFunc
+	working  sync.WaitGroup
+
 	mu       sync.Mutex // guards the following
 	addr     netip.AddrPort
 	services map[*hearsay.Node]*discover.Services
 	told     int // facts, events and services so far
 }
 
-// serve starts the node that serves the page, before all others.
+// serve starts the node that serves the page, before all others, and the load on the map.
 func (c *cluster) serve(ctx context.Context, http, version string) error {
 	c.page = &page{cluster: c, http: http, version: version, services: make(map[*hearsay.Node]*discover.Services)}
-	if http != "" {
+	if err := c.startServer(ctx); err != nil {
+		return err
+	}
+	return c.page.work(ctx)
+}
+
+func (c *cluster) startServer(ctx context.Context) error {
+	if c.page.http != "" {
 		return c.start(ctx, server)
 	}
 	c.page.http = pageHTTP

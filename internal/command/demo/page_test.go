@@ -189,8 +189,7 @@ func TestNodesFallBackOnAnOverloadedLinkAndRecover(t *testing.T) {
 		}
 	}
 	// A delay that is there from the first packet is that of the route.
-	began := c.load().Packets
-	await("some probes", func(l load) bool { return l.Packets > began+200 })
+	await("some probes", func(load) bool { return c.node(server).Stats().Probes > 20 })
 	if status, out, text := send(t, c, "overload", "{}"); status != http.StatusOK || !out.State.Load.Filled {
 		t.Fatalf("%d, %s", status, text)
 	}

@@ -2,6 +2,7 @@ package demo
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -92,7 +93,24 @@ func (m *model) header() []string {
 		styleTitle.Render("hearsay"), up, len(m.frame.nodes), strings.Join(views, ", "))
 	second := fmt.Sprintf("network %s · %.0f packets/s, %s/s a node · %d of %d know the same",
 		network, m.rate.packets, size(m.rate.bytes), m.traffic.agree, len(m.traffic.sent))
-	return []string{first, second, "in a browser: " + styleKey.Render(m.frame.page)}
+	return slices.Concat([]string{first, second}, m.mapLines(), []string{"in a browser: " + styleKey.Render(m.frame.page)})
+}
+
+// mapLines says who owns how many shards, or why the map has not settled, and counts the writes to it.
+func (m *model) mapLines() []string {
+	v := &m.frame.sharded
+	if v.Name == "" {
+		return nil
+	}
+	owners := styleSuspect.Render(v.Summary)
+	if v.Settled {
+		var shares []string
+		for _, s := range v.Shares {
+			shares = append(shares, fmt.Sprintf("%s %d", s.Name, s.Shards))
+		}
+		owners = "shards: " + strings.Join(shares, ", ")
+	}
+	return append([]string{fmt.Sprintf("map %s · %s", v.Name, owners)}, wrap(v.Writes.String(), m.width)...)
 }
 
 // lastNews says how the newest news spread, in at most some lines.

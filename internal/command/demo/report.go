@@ -30,7 +30,19 @@ type Report struct {
 	HealedS float64 `json:"healed_s"` // until every node saw all as alive again
 	MergedS float64 `json:"merged_s"` // until every node had what both sides wrote
 
+	Map MapReport `json:"map"`
+
 	TookS float64 `json:"took_s"` // the whole story
+}
+
+// MapReport is what became of a sharded map when one of its holders was killed under load.
+type MapReport struct {
+	Holders      int     `json:"holders"`
+	Killed       string  `json:"killed"`
+	Moved        int     `json:"moved_shards"`
+	RestoredS    float64 `json:"restored_s"`   // until the holders reported that every shard had all its copies
+	Acknowledged int     `json:"acknowledged"` // writes before and during the crash
+	ReadBack     int     `json:"read_back"`    // those that a read found afterwards
 }
 
 // Hop is how many nodes got it over how many members, and when the first

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
@@ -69,8 +70,8 @@ func (r *rows) add(n notice, about int, newcomer bool) {
 	}
 	switch e.Kind {
 	case hearsay.MetaSet:
-		if strings.HasPrefix(e.Key, "hearsay/") {
-			return // what agents tell each other
+		if strings.HasPrefix(e.Key, "hearsay/") || strings.HasPrefix(e.Key, sharding.CardPrefix) {
+			return // what agents and the holders of a map tell each other
 		}
 	case hearsay.Left:
 		if e.Member.Self {

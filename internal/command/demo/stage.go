@@ -35,6 +35,7 @@ type frame struct {
 	cut      bool
 	arrivals map[int]arrival // of the entry that was asked for, at nodes that run
 	news     account         // the newest; zero if there is none
+	sharded  mapView         // zero without a page
 }
 
 // seen is a node as the others see it.
@@ -43,6 +44,7 @@ type seen struct {
 	running bool
 	frozen  bool
 	serves  bool      // the page: it cannot be ended
+	holds   bool      // a share of the map
 	began   time.Time // when it was started last
 	ended   time.Time // when it was ended last; zero if it never was
 	side    int       // 0 or 1 while the cluster is cut
@@ -66,6 +68,26 @@ func (s *seen) state() (member.State, bool) {
 	return most, known
 }
 
+// holdersSpared is how many holders of the map a random choice leaves running, if it can: one for each copy.
+const holdersSpared = 3
+
+// victimsAmong narrows down the nodes of which a random one is to be ended or paused. It prefers the holders of the map, so
+// that shards move, but spares the last ones.
+func (f *frame) victimsAmong(candidates []int) []int {
+	var holders, others []int
+	for _, i := range candidates {
+		if f.nodes[i].holds {
+			holders = append(holders, i)
+		} else {
+			others = append(others, i)
+		}
+	}
+	if len(holders) > holdersSpared || len(others) == 0 {
+		return holders
+	}
+	return others
+}
+
 func (c *cluster) look(f entry) frame {
 	running := c.running()
 	out := frame{at: time.Now(), nodes: make([]seen, len(c.places)), arrivals: c.trails.arrivals(f, running)}
@@ -81,7 +103,10 @@ func (c *cluster) look(f entry) frame {
 	}
 	c.mu.Unlock()
 	if c.page != nil {
-		out.page = c.page.url()
+		out.page, out.sharded = c.page.url(), c.page.mapView()
+		for _, i := range c.page.holders() {
+			out.nodes[i].holds = true
+		}
 	}
 	latest := c.trails.latest()
 	if found := c.accounts(func(t *trail) bool { return t.id == latest }); len(found) > 0 {

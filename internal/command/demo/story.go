@@ -20,10 +20,8 @@ import (
 // ErrLate: the nodes did not reach a goal of the story in time.
 var ErrLate = errors.New("not done in time")
 
-// How long each chapter may take with up to boundNodes nodes, together less than
-// a minute; with more, in proportion. The whole story of 25 takes nine seconds
-// on two cores and ten with four endless loops beside it; that of 100 takes 13 s
-// and 31 s.
+// How long each chapter may take with up to boundNodes nodes, several times what
+// it needs on two busy cores; with more nodes, in proportion.
 const (
 	boundNodes = 50
 
@@ -32,6 +30,7 @@ const (
 	boundCrash = 12 * time.Second
 	boundSplit = 16 * time.Second
 	boundHeal  = 13 * time.Second
+	boundMap   = 30 * time.Second
 )
 
 // Story starts nodes, shows them crashes and a cut of the network, explains on w what happens, and
@@ -46,7 +45,7 @@ func Story(ctx context.Context, nodes int, w io.Writer, colour bool) (report Rep
 	defer func() { err = errors.Join(err, c.close()) }()
 	began := time.Now()
 	s.prologue()
-	for _, chapter := range []func(context.Context) error{s.form, s.tell, s.crash, s.split, s.mend} {
+	for _, chapter := range []func(context.Context) error{s.form, s.tell, s.crash, s.split, s.mend, s.shard} {
 		if err := errors.Join(chapter(ctx), s.Err); err != nil {
 			return s.report, err
 		}
@@ -356,6 +355,8 @@ func (s *story) epilogue() {
 		{"partition seen by all", span(r.SplitSeenS)},
 		{"healed", span(r.HealedS)},
 		{"metadata of both sides", span(r.MergedS)},
+		{"copies of the map restored", span(r.Map.RestoredS)},
+		{"  writes read back", fmt.Sprintf("%d of %d", r.Map.ReadBack, r.Map.Acknowledged)},
 	} {
 		s.Printf("   %-28s %s\n", row.what, s.paint(styleTime, row.value))
 	}

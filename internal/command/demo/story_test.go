@@ -32,13 +32,14 @@ func TestTheStoryIsTrueOfRealNodes(t *testing.T) {
 		}
 	}
 	told := out.String()
-	for _, want := range []string{"hop 1: bob → ", "The last node reached was "} {
+	for _, want := range []string{"hop 1: bob → ", "The last node reached was ", "shards moved from eve to ", "Every shard has 3 copies again."} {
 		if unwrapped := strings.Join(strings.Fields(told), " "); !strings.Contains(unwrapped, want) {
 			t.Errorf("the story lacks %q:\n%s", want, told)
 		}
 	}
 	for _, title := range []string{
-		"1. A cluster forms", "2. A key is written", "3. A node crashes", "4. The network is partitioned", "5. The partition heals", "Measured",
+		"1. A cluster forms", "2. A key is written", "3. A node crashes", "4. The network is partitioned", "5. The partition heals",
+		"6. A sharded map loses a member", "Measured",
 	} {
 		at := strings.Index(told, "\n"+title+"\n")
 		if at < 0 {
@@ -81,6 +82,9 @@ func checkReport(t *testing.T, r *Report, nodes int) {
 	if r.SuspectedBy == "" || r.SuspectedBy == r.Killed || r.DetectedBy == "" || r.DetectedBy == r.Killed {
 		t.Errorf("the crash of %q was noticed by %q and declared by %q", r.Killed, r.SuspectedBy, r.DetectedBy)
 	}
+	if m := r.Map; m.Holders != nodes-1 || m.Moved == 0 || m.RestoredS <= 0 || m.Acknowledged < writesBefore || m.ReadBack != m.Acknowledged {
+		t.Errorf("the map: %+v", m)
+	}
 	if r.Dropped == 0 {
 		t.Error("the cut dropped no packet")
 	}
@@ -97,7 +101,7 @@ func TestTheReportHasItsKeys(t *testing.T) {
 	}
 	for _, key := range []string{
 		"nodes", "formed_s", "calm_s", "fact_all_s", "fact_hops", "fact_by_hop", "killed", "suspected_first_s", "suspected_by",
-		"detected_first_s", "detected_by", "detected_all_s", "sides", "split_seen_s", "dropped", "healed_s", "merged_s", "took_s",
+		"detected_first_s", "detected_by", "detected_all_s", "sides", "split_seen_s", "dropped", "healed_s", "merged_s", "map", "took_s",
 	} {
 		if _, ok := object[key]; !ok {
 			t.Errorf("key %q is missing", key)

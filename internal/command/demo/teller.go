@@ -74,15 +74,20 @@ func (t *teller) inOrder(lines []line) {
 // textWidth is how long a line of a story may be, without its margin.
 const textWidth = 76
 
+// long writes a line that may have to be wrapped.
+func (t *teller) long(l line) {
+	const margin = 11 // of the times
+	lines := wrap(l.text, textWidth-margin)
+	t.at(l.seconds, "%s", lines[0])
+	for _, more := range lines[1:] {
+		t.say(strings.Repeat(" ", margin) + more)
+	}
+}
+
 // account writes who told whom, and what that amounts to.
 func (t *teller) account(a *account) {
-	const margin = 11 // of the times
 	for _, l := range a.tellers {
-		lines := wrap(l.text, textWidth-margin)
-		t.at(l.seconds, "%s", lines[0])
-		for _, more := range lines[1:] {
-			t.say(strings.Repeat(" ", margin) + more)
-		}
+		t.long(l)
 	}
 	t.say(wrap(strings.Join(a.sentences, " "), textWidth)...)
 }

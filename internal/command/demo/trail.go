@@ -21,6 +21,8 @@ type trail struct {
 	steps   []step      // in the order of time; one for each node that has learnt it
 	lost    []loss      // copies for nodes that did not have it yet
 	at      map[int]int // by node: the index of its step
+	// heard is when each node last learnt the news. A node that is restarted loses it, and may learn it again.
+	heard map[int]time.Time
 }
 
 // step says how the news came to a node.

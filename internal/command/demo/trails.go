@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/internal/frontend/sharding"
 	"github.com/hearsay-gossip/hearsay/internal/frontend/trace"
 	"github.com/hearsay-gossip/hearsay/member"
 )
@@ -40,7 +41,13 @@ func (c *cluster) hooks(i int, out *port) *trace.Hooks {
 		return nobody
 	}
 	return &trace.Hooks{
-		Learnt: func(r trace.Report) { c.trails.learnt(i, index(r.From), index(r.Subject), &r, c.name(r.Subject)) },
+		Learnt: func(r trace.Report) {
+			subject := index(r.Subject)
+			isPreset := subject == i && isAboutServices(&r) && c.places[i].presetOnly.Load()
+			if !isPreset {
+				c.trails.learnt(i, index(r.From), subject, &r, c.name(r.Subject))
+			}
+		},
 		Sent: func(news trace.News, to member.NodeID) {
 			if peer := index(to); peer != nobody && (out.droppedLast.Load() || c.places[peer].away.Load()) {
 				c.trails.lost(news, i, peer)
@@ -62,6 +69,7 @@ func (ts *trails) learnt(node, from, subject int, r *trace.Report, subjectName s
 		return
 	}
 	t.add(node, from, r.Way, r.Time)
+	t.heard[node] = time.Now() // by the clock that times the starts of nodes
 	if ts.changed != nil {
 		close(ts.changed)
 		ts.changed = nil
@@ -85,9 +93,13 @@ func (ts *trails) begin(r *trace.Report, title string) *trail {
 		ts.by = make(map[trace.News]*trail)
 	}
 	ts.count++
-	t := &trail{id: ts.count, news: r.News, title: title, entry: entry{r.Subject, r.Key}, began: r.Time, at: make(map[int]int)}
+	t := &trail{id: ts.count, news: r.News, title: title, entry: entry{r.Subject, r.Key}, began: r.Time, at: make(map[int]int), heard: make(map[int]time.Time)}
 	ts.all, ts.by[r.News] = append(ts.all, t), t
 	return t
+}
+
+func isAboutServices(r *trace.Report) bool {
+	return r.Kind == trace.Metadata && strings.HasPrefix(r.Key, servicesKey)
 }
 
 // titleOf says what some news is. It is empty for what nodes tell each other about their own work.
@@ -97,9 +109,9 @@ func titleOf(r *trace.Report, subject string) string {
 		return subject + " is suspected"
 	case r.Kind == trace.Death:
 		return subject + " is declared dead"
-	case r.Kind == trace.Metadata && strings.HasPrefix(r.Key, servicesKey):
+	case isAboutServices(r):
 		return subject + " publishes its services"
-	case strings.HasPrefix(r.Key, "hearsay/"), strings.Contains(r.Key, "\x00"):
+	case strings.HasPrefix(r.Key, "hearsay/"), strings.Contains(r.Key, "\x00"), r.Kind != trace.Fact && strings.HasPrefix(r.Key, sharding.CardPrefix):
 		return ""
 	case r.Kind == trace.Metadata:
 		return fmt.Sprintf("%s publishes %.40s = %.40q", subject, r.Key, r.Value)
@@ -128,6 +140,13 @@ func (ts *trails) lost(news trace.News, from, to int) {
 	if earlier < lossesMax {
 		t.lost = append(t.lost, loss{from, to, time.Since(t.began)})
 	}
+}
+
+// clear forgets all trails.
+func (ts *trails) clear() {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	ts.all, ts.by = nil, nil
 }
 
 // read calls see with all trails, the oldest first. They are valid during the call.
