@@ -1,6 +1,9 @@
 package browser
 
 import (
+	"fmt"
+	"maps"
+	"net/http"
 	"net/url"
 	"strconv"
 	"testing"
@@ -46,6 +49,8 @@ func TestDashboard(t *testing.T) {
 	first.put(t, "/v1/agent/service/register", `{"Name": "mail", "ID": `+quote(hostile)+`}`)
 	p.shows("n1 offers the service mail (" + hostile + ")")
 	p.accessible("events")
+	p.followsLinksToEvents()
+	p.keepsTheResultsOfASearch(first)
 	p.findsTrouble(all[2])
 	p.setsMaintenance(first)
 	p.editsKeys(first)
@@ -59,7 +64,8 @@ func TestDashboard(t *testing.T) {
 	p.shows("It is not responding to any member.")
 	p.shows("This service has no healthy instance left: 1 lost.")
 	p.wait("a dead host is one line, and so is its service backup", `document.querySelectorAll(".troubles li").length === 4 && !document.querySelector(".troubles").innerText.includes("disk")`)
-	p.visit("member/"+victim.name, "It is dead")
+	p.visit("member/"+victim.name, "It is dead", "disk11")
+	p.wait("all times have the format of the pages", `/since \d{4}-\d\d-\d\d \d\d:/.test(document.body.innerText) && !/\dT\d\d:/.test(document.body.innerText)`)
 	p.visit("services", "1 passing, 1 lost", "backup", "nightly")
 	p.accessible("services with lost instances")
 	p.visit("service/db", "2 instances, 1 lost with its node", victim.name)
@@ -97,6 +103,45 @@ func TestDashboard(t *testing.T) {
 	p.frames(1000)
 }
 
+func (p *page) followsLinksToEvents() {
+	p.t.Helper()
+	for path, want := range map[string]map[string]string{
+		"service/web":                          {"service": "web"},
+		"instance/mail/n1/" + escaped(hostile): {"service": hostile, "node": "n1"},
+		"member/n2":                            {"node": "n2"},
+		"facts/config/":                        {"key": "config/"},
+		"facts/config/" + escaped(hostile):     {"key": "config/" + hostile},
+	} {
+		p.visit(path, "Show its events")
+		p.click("main a.events")
+		p.wait("the page of events is open", `document.querySelector("h1")?.textContent === "Events"`)
+		got := do(p, "read the address", chromedp.Evaluate[map[string]string](`Object.fromEntries(new URLSearchParams(location.hash.split("?")[1]))`))
+		if !maps.Equal(got, want) {
+			p.t.Errorf("%s links to the events of %v, want %v", path, got, want)
+		}
+	}
+}
+
+func (p *page) keepsTheResultsOfASearch(a *agent) {
+	p.t.Helper()
+	for _, key := range []string{"shop/east/limit", "shop/west/limit", "other/limit"} {
+		a.put(p.t, "/v1/kv/"+key, "value of "+key)
+	}
+	for folder, results := range map[string]int{"": 3, "shop/": 2} {
+		listed := fmt.Sprintf(`document.querySelectorAll("main .rows a[href*=limit]").length === %d`, results)
+		p.visit("facts/" + folder + "?search=limit")
+		p.wait("the search has results", listed)
+		p.click(`main .rows a[href*="west"]`)
+		p.shows("value of shop/west/limit")
+		p.wait("the results are still listed", listed)
+		p.reload()
+		p.shows("value of shop/west/limit")
+		p.wait("the address has the results", listed)
+	}
+	a.send(p.t, http.MethodDelete, "/v1/kv/shop/?recurse", "")
+	a.send(p.t, http.MethodDelete, "/v1/kv/other/limit", "")
+}
+
 // frames reports how fast the picture is drawn with a number of members.
 func (p *page) frames(members int) {
 	p.t.Helper()
@@ -108,7 +153,7 @@ func (p *page) frames(members int) {
 		const end = new AbortController();
 		const picture = new Picture(canvas, end.signal);
 		const members = Array.from({ length: count }, (_, i) => ({ id: String(i), name: "n" + i, state: "alive", zone: "z" + i % 3 }));
-		picture.show(members, false);
+		picture.show(members, false, (m) => m.state);
 		const began = performance.now();
 		let frames = 0;
 		while (performance.now() - began < 2000) {

@@ -124,7 +124,7 @@ func TestPagesKeepTheReadersPlace(t *testing.T) {
 	p.shows("n1 sees 2 live members")
 	for _, list := range []struct{ page, filter, item, opened string }{
 		{"services", ".finder [name=passing]", `a[href="#/service/shop-55"]`, "1 instance"},
-		{"facts", "", `a[href="#/facts/app/shop-55"]`, "Written by n1"},
+		{"facts", "", `a[href^="#/facts/app/shop-55?"]`, "Written by n1"},
 	} {
 		p.visit(list.page)
 		if list.filter != "" {

@@ -23,7 +23,7 @@ func (p *page) findsTrouble(a *agent) {
 
 	p.visit("", "payments is critical: no database "+hostile)
 	p.wait("nothing that needs attention is green", `document.querySelector(".troubles .alive, .troubles .passing") === null`)
-	p.shows("check critical") // the legend of the map has only the colours that it draws
+	p.wait("the legend has the colour that the map draws", `document.querySelector("figcaption .critical")?.textContent === "critical"`)
 	p.click(`.troubles a.critical[href*="pay-777"]`)
 	p.shows("owner")
 	p.shows("no database " + hostile)

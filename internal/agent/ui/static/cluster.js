@@ -2,7 +2,7 @@
 
 import { follow } from "./agent.js";
 import { concernsNode, statusOf } from "./checks.js";
-import { setTime, since } from "./format.js";
+import { setTime, since, withClocks } from "./format.js";
 
 /** @typedef {import("./checks.js").Check} Check */
 
@@ -60,8 +60,8 @@ const pulsesMax = 300;
 
 /**
  * Cluster keeps what the stream tells. It dispatches "members" and "pulse" when these have changed,
- * "checks" when a page has read the failing checks, "rumors" with some messages that have come, "link" when the agent is lost or back,
- * and "focus" when the page of a member has been opened.
+ * "checks" when a page has read the failing checks or the problems, "rumors" with some messages that have come, "link" when the agent is lost or back,
+ * "explained" when a page has said which problems it shows, and "focus" when the page of a member has been opened or left.
  *
  * @extends {EventTarget}
  */
@@ -77,10 +77,20 @@ export class Cluster extends EventTarget {
 	/** The checks that do not pass, by the name of their node; undefined while they are not known.
 	 * @type {Map<string, Check[]> | undefined} */
 	failing;
+	/** The problems that members have published, by their IDs; undefined while they are not known.
+	 * @type {Map<string, AgentProblem[]> | undefined} */
+	problems;
+	/** The codes of the problems that the open page shows itself, so that the notes above it leave them out.
+	 * @type {Set<string>} */
+	explained = new Set();
 	/** What a demonstration adds to the page of the cluster.
 	 * @type {HTMLElement | undefined} */
 	exhibit;
-	/** The ID of the member whose page is open; empty on other pages. */
+	/** What it adds to the page of maps.
+	 * @type {HTMLElement | undefined} */
+	mapExhibit;
+	/** The ID of the member whose page is open; undefined while that page knows none, and empty on other pages.
+	 * @type {string | undefined} */
 	focused = "";
 	/** The members that "hearsay members" lists, by ID. It drops those that left long ago, and has the versions.
 	 * @type {Map<string, Member>} */
@@ -97,13 +107,24 @@ export class Cluster extends EventTarget {
 	/**
 	 * Notes that the page of a member is open, until a signal is aborted.
 	 *
-	 * @param {string} id
+	 * @param {string | undefined} id
 	 * @param {AbortSignal} signal
 	 */
 	focus(id, signal) {
-		this.focused = id;
-		signal.addEventListener("abort", () => { this.focused = ""; });
-		this.dispatchEvent(new Event("focus"));
+		const set = (/** @type {string | undefined} */ focused) => {
+			this.focused = focused;
+			this.dispatchEvent(new Event("focus"));
+		};
+		if (!signal.aborted) {
+			set(id);
+			signal.addEventListener("abort", () => set(""));
+		}
+	}
+
+	/** @param {string[]} codes of the problems that the open page shows itself */
+	explain(codes) {
+		this.explained = new Set(codes);
+		this.dispatchEvent(new Event("explained"));
 	}
 
 	/** @param {AbortSignal} signal */
@@ -135,9 +156,36 @@ export class Cluster extends EventTarget {
 		return isLive(m) && !m.unreachable && this.failing?.get(m.name) || [];
 	}
 
-	/** @param {Member} m */
-	moodOf(m) {
-		return moodOf(m, this.failing ? this.checksOf(m) : null);
+	/**
+	 * @param {Member} m
+	 * @returns {AgentProblem[]} its problems, the critical ones first. As with checks, a member that is gone has none.
+	 */
+	problemsOf(m) {
+		const all = m.self ? this.pulse?.info.problems : this.problems?.get(m.id);
+		return isLive(m) && !m.unreachable && all?.toSorted((a, b) => a.severity.localeCompare(b.severity)) || [];
+	}
+
+	/**
+	 * Gives the one verdict on a member that all pages show.
+	 *
+	 * @param {Member} m
+	 * @param {Check[] | null} failing its checks that do not pass, the worst first; null if they are not known
+	 * @returns {Mood} the worst of what gossip, its checks and its problems say
+	 */
+	moodOf(m, failing = this.failing ? this.checksOf(m) : null) {
+		if (m.state === "left") {
+			return "left";
+		}
+		const check = failing?.find(concernsNode);
+		/** @type {string[]} */
+		const signs = [m.state, ...this.problemsOf(m).map((p) => p.severity), check ? statusOf(check) : "alive"];
+		if (m.degraded || m.flapping || m.conflict) {
+			signs.push("degraded");
+		}
+		if (!failing || !this.problems) {
+			signs.push("unknown");
+		}
+		return moods.findLast((mood) => signs.includes(mood)) ?? m.state;
 	}
 
 	/** @returns {Member[]} the members that have left lately, and whose names nobody has taken */
@@ -175,6 +223,7 @@ export class Cluster extends EventTarget {
 	#link(linked, refusal) {
 		if (linked && !this.linked && this.pulse) { // they are from before the gap
 			this.failing = undefined;
+			this.problems = undefined;
 		}
 		if (!linked && this.pulse) {
 			setTime(this.pulse.time, false);
@@ -252,21 +301,6 @@ export const moods = /** @type {const} */ (["alive", "unknown", "left", "mainten
 
 /** @typedef {typeof moods[number]} Mood */
 
-/**
- * @param {Member} m
- * @param {Check[] | null} [failing] its checks that do not pass, the worst first; null if they are not known
- * @returns {Mood} the worse of what gossip and its checks say of a member
- */
-export function moodOf(m, failing = []) {
-	const own = m.state === "alive" && (m.degraded || m.flapping || m.conflict) ? "degraded" : m.state;
-	if (!failing) {
-		return own === "alive" ? "unknown" : own;
-	}
-	const check = failing.find(concernsNode);
-	const worst = check ? statusOf(check) : "passing";
-	return own === "left" || worst === "passing" || moods.indexOf(own) > moods.indexOf(worst) ? own : worst;
-}
-
 const names = new Intl.Collator("en", { numeric: true });
 
 /**
@@ -297,6 +331,20 @@ export function troubleOf(m, all) {
 	case Boolean(m.degraded): return `It is alive, but degraded (${m.degraded}).`;
 	}
 	return "";
+}
+
+/**
+ * @param {Cluster} cluster
+ * @param {Member} m
+ * @returns {string[]} the problems of a member, in sentences
+ */
+export function problemsInWords(cluster, m) {
+	const all = cluster.problemsOf(m);
+	if (m.self && all.length > 0) {
+		return ["See this agent's problems at the top of the page."];
+	}
+	const isDemo = cluster.pulse?.info.demo; // its reader has caused the problem, and has no host to repair
+	return all.map((p) => `${p.code}: ${withClocks(p.cause)}.${isDemo ? "" : ` ${p.remedy}`}`);
 }
 
 /**

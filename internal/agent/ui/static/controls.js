@@ -21,6 +21,14 @@ export function badge(status) {
 }
 
 /**
+ * @param {{ service?: string, node?: string, key?: string }} about
+ * @returns {HTMLElement} a link to the entries of the timeline that concern something
+ */
+export function eventsLink(about) {
+	return h("a", { class: "events", href: `#/events?${new URLSearchParams(about)}` }, "Show its events");
+}
+
+/**
  * @param {[string, import("./dom.js").Child][]} rows terms and values; those without a value are left out
  * @returns {HTMLElement[]} the children of a dl
  */

@@ -110,6 +110,7 @@ cluster.addEventListener("link", () => {
 	showLink();
 	showNotes(element("notes"), cluster);
 });
+cluster.addEventListener("explained", () => showNotes(element("notes"), cluster));
 cluster.addEventListener("pulse", () => {
 	showLink();
 	showNotes(element("notes"), cluster);

@@ -49,8 +49,8 @@ function doubts({ linked, refusal, pulse }) {
  * @param {Cluster} cluster
  * @returns {Note[]}
  */
-function problems({ pulse }) {
-	return (pulse?.info.problems ?? []).map((p) => ({
+function problems({ pulse, explained }) {
+	return (pulse?.info.problems ?? []).filter((p) => !explained.has(p.code)).map((p) => ({
 		key: p.code, headline: withClocks(p.cause.charAt(0).toUpperCase() + p.cause.slice(1)), critical: p.severity === "critical",
 		text: pulse?.info.demo ? "" : p.remedy, // the reader of a demo has caused the problem, and has no host to repair
 		small: `${p.code}, ${p.severity}, since ${clock(p.since)}`,

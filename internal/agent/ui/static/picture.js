@@ -1,6 +1,6 @@
 // The cluster as a living picture on a canvas. The list beside it says the same in words.
 
-import { moodOf, moods } from "./cluster.js";
+import { moods } from "./cluster.js";
 import { arrange } from "./layout.js";
 
 /** @typedef {import("./cluster.js").Member} Member */
@@ -55,9 +55,9 @@ export class Picture {
 	/**
 	 * @param {Member[]} members
 	 * @param {boolean} isCut whether the network may be partitioned
-	 * @param {(m: Member) => Mood} [mood]
+	 * @param {(m: Member) => Mood} mood
 	 */
-	show(members, isCut, mood = moodOf) {
+	show(members, isCut, mood) {
 		const there = new Set();
 		for (const m of members) {
 			there.add(m.id);

@@ -2,17 +2,16 @@
 
 import { get, repeat } from "../agent.js";
 import { complaints, concernsNode, instanceLink, isNodeMaintenance, nodeLink, statusOf } from "../checks.js";
-import { byMood, isLive, moods, present, stateOf, troubleOf } from "../cluster.js";
+import { byMood, isLive, moods, present, problemsInWords, stateOf, troubleOf } from "../cluster.js";
 import { wordOf } from "../controls.js";
 import { fill, h, list } from "../dom.js";
-import { brief, counted, some, withClocks } from "../format.js";
+import { brief, counted, some } from "../format.js";
 import { Picture } from "../picture.js";
-import { followChecks, memberList } from "./members.js";
+import { followHealth, memberList } from "./members.js";
 import { partsOf, stateOfService, statuses, words } from "./services.js";
 
 /** @typedef {import("../cluster.js").Member} Member */
 /** @typedef {import("../cluster.js").Cluster} Cluster */
-/** @typedef {import("../cluster.js").AgentProblem} AgentProblem */
 /** @typedef {import("../checks.js").Check} Check */
 /** @typedef {import("./services.js").Summary} Summary */
 /** @typedef {{ key: string, mood: string, name: string, text: string, href: string }} Trouble */
@@ -25,7 +24,7 @@ const outputMax = 240;
 const deadMany = 4;
 /** Up to how many members the failing links are asked for: each member has to answer. */
 const linksMax = 200;
-const legend = /** @type {Record<string, string>} */ ({ alive: "healthy", critical: "check critical", warning: "check warning", suspect: "suspected", unknown: "checks unknown" });
+const legend = /** @type {Record<string, string>} */ ({ alive: "healthy", suspect: "suspected", unknown: "checks unknown" });
 
 /** @type {import("../main.js").Page} */
 export function clusterPage({ root, cluster, signal }) {
@@ -48,18 +47,17 @@ export function clusterPage({ root, cluster, signal }) {
 	let services;
 	/** @type {[string, string][]} */
 	let links = [];
-	/** @type {AgentProblem[]} */
-	let problems = [];
 	const show = () => {
 		if (cluster.exhibit && cluster.exhibit.parentNode !== overview) {
 			overview.prepend(cluster.exhibit);
 		}
 		const members = present(cluster.members);
 		const mood = (/** @type {Member} */ m) => cluster.moodOf(m);
-		const found = troublesOf(cluster, members, problems, services ?? []);
+		const found = troublesOf(cluster, members, services ?? []);
 		fill(tiles, numbers(cluster, [...members, ...cluster.departed], services));
 		picture.show(members, (cluster.pulse?.info.missing ?? 0) > 0, mood);
-		canvas.setAttribute("aria-label", `${counted(members.length, "member")}, of which ${members.filter((m) => needsAttention(cluster, m)).length} need attention`);
+		const sick = members.filter((m) => needsAttention(cluster, m)).length;
+		canvas.setAttribute("aria-label", `${counted(members.length, "member")}, of which ${sick} ${sick === 1 ? "needs" : "need"} attention`);
 		alone.hidden = cluster.members.size !== 1 || !cluster.pulse?.info.ready || cluster.hides("node");
 		const remote = cluster.pulse?.info.links ?? [];
 		datacenters.hidden = remote.length === 0;
@@ -79,13 +77,10 @@ export function clusterPage({ root, cluster, signal }) {
 		fine.textContent = verdict(cluster, found.length);
 	};
 	cluster.watchCalmly(["members", "pulse", "checks", "link"], signal, show);
-	followChecks(cluster, signal);
+	followHealth(cluster, signal);
 	repeat(2000, signal, async () => {
 		services = await get("/v1/hearsay/services", signal);
 		show();
-	});
-	repeat(5000, signal, async () => {
-		problems = await get("/v1/hearsay/problems?all", signal);
 	});
 	repeat(10000, signal, async () => {
 		if (cluster.members.size <= linksMax) {
@@ -172,6 +167,7 @@ function verdict(cluster, troubles) {
 	case troubles > troublesMax: return `and ${troubles - troublesMax} more`;
 	case !info || !cluster.linked: return "The present state is unknown, because this page gets no data from its agent.";
 	case !cluster.failing: return "The results of health checks are not available.";
+	case !cluster.problems: return "The problems of other members are not available.";
 	case troubles > 0: return "";
 	case info?.problems.length !== 0: return "See this agent's problems at the top of the page.";
 	case !info?.ready || Boolean(info?.stale_cause): return "Unknown, because this agent's data may be out of date.";
@@ -194,12 +190,11 @@ function outagesOf(services) {
 /**
  * @param {Cluster} cluster
  * @param {Member[]} members
- * @param {AgentProblem[]} problems of all agents
  * @param {Summary[]} services
- * @returns {Trouble[]} one for each outage of a service, problem of another agent, member or external node in trouble, and instance in
+ * @returns {Trouble[]} one for each outage of a service, member or external node in trouble, and instance in
  *   maintenance. Many members that are gone for the same reason share one. The worst come first.
  */
-function troublesOf(cluster, members, problems, services) {
+function troublesOf(cluster, members, services) {
 	const partition = (cluster.pulse?.info.missing ?? 0) > 0;
 	const sick = members.filter((m) => needsAttention(cluster, m)).sort(byMood(cluster));
 	// A member that has crashed, or has died before the others, is not held.
@@ -212,7 +207,10 @@ function troublesOf(cluster, members, problems, services) {
 		const checks = cluster.checksOf(m).filter(concernsNode);
 		const own = troubleOf(m, cluster.members);
 		const href = `#/member/${m.id}`;
-		return { key: m.id, mood: cluster.moodOf(m), name: m.name, text: [own, checks.length > 0 && worstOf(checks)].filter(Boolean).join(" "), href: own ? href : linkOf(checks[0], href) };
+		const problems = problemsInWords(cluster, m);
+		const text = [own, ...problems, checks.length > 0 && worstOf(checks)].filter(Boolean).join(" ");
+		const isOnlyChecks = !own && problems.length === 0;
+		return { key: m.id, mood: cluster.moodOf(m), name: m.name, text, href: isOnlyChecks ? linkOf(checks[0], href) : href };
 	});
 	const failing = members.flatMap((m) => cluster.checksOf(m));
 	for (const [name, ofNode] of cluster.failing ?? []) {
@@ -227,11 +225,6 @@ function troublesOf(cluster, members, problems, services) {
 	for (const c of failing.filter((c) => !concernsNode(c))) {
 		const text = `The instance ${c.ServiceID} on ${c.Node} is in maintenance: ${brief(c.Notes, outputMax)}`;
 		all.push({ key: JSON.stringify([c.Node, c.CheckID]), mood: "maintenance", name: c.ServiceName, text, href: instanceLink(c.ServiceName, c.Node, c.ServiceID) });
-	}
-	for (const p of problems) {
-		if (p.node_id !== cluster.pulse?.info.self.id && cluster.members.has(p.node_id)) {
-			all.push({ key: `${p.node_id} ${p.code}`, mood: p.severity === "critical" ? "critical" : "warning", name: p.node, text: `${p.code}: ${withClocks(p.cause)}. ${cluster.pulse?.info.demo ? "" : p.remedy}`, href: `#/member/${p.node_id}` });
-		}
 	}
 	for (const [cause, gone] of groups) {
 		const text = cause === "partition" ? "They became unreachable at the same time, so the network may be partitioned:" : "These members are not responding:";

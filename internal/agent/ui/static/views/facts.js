@@ -2,9 +2,10 @@
 
 import { ask, current, get, Refused, repeat } from "../agent.js";
 import { isLive, present, stateOf } from "../cluster.js";
-import { confirmed, searchField } from "../controls.js";
+import { confirmed, eventsLink, searchField } from "../controls.js";
 import { fill, h, list } from "../dom.js";
 import { clock, counted, now, since, some } from "../format.js";
+import { parameter } from "../view.js";
 import { textOf } from "./member.js";
 
 /** @typedef {import("../cluster.js").Cluster} Cluster */
@@ -21,7 +22,8 @@ const namesMax = 20;
 export function factsPage({ root, cluster, name, parts, signal }) {
 	// A key may end with a slash, as a folder does. Its link has one part, a folder's has one for each level.
 	const chosen = name.endsWith("/") && parts.length > 1 ? "" : name;
-	const folder = name.slice(0, name.lastIndexOf("/") + 1);
+	// A key that was opened from a search keeps the folder of that search. It follows a slash, so that the top has a name.
+	const folder = parameter("in") ? parameter("in").slice(1) : name.slice(0, name.lastIndexOf("/") + 1);
 	let typing = 0;
 	const search = searchField("Find keys", folder ? `Search keys below ${folder}` : "Search all keys", () => {
 		clearTimeout(typing);
@@ -42,7 +44,7 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 		h("p", { class: "quiet" }, "These registers were written concurrently. The next write to a register resolves its conflict."), disputes);
 	root.append(
 		h("div", { class: "head" }, h("h1", {}, "KV store"), spread, h("button", { type: "button", class: "aside", name: "create", onclick: () => createKey(folder) }, "New key")),
-		h("nav", { class: "path", "aria-label": "Folders" }, ...crumbs(folder)),
+		h("div", { class: "head" }, h("nav", { class: "path", "aria-label": "Folders" }, ...crumbs(folder)), !chosen && folder && eventsLink({ key: folder })),
 		h("div", { class: `columns ${chosen && "chosen"}` },
 			h("section", { class: "panel" }, h("label", { class: "search" }, search), keys, note, warning), h("section", { class: "panel value" }, details, actions)),
 		conflicts);
@@ -68,6 +70,7 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 				obstacle && h("p", { class: "quiet" }, `This value cannot be edited here, because ${obstacle}. Use "hearsay kv put".`),
 			] : [],
 			...merged ? [h("pre", { tabindex: 0 }, mergedText(merged)), h("p", { class: "quiet" }, "Counters, sets and registers can be written only through the Go API.")] : [],
+			eventsLink({ key: chosen }),
 		]);
 	};
 	const showKeys = async () => {
@@ -84,7 +87,8 @@ export function factsPage({ root, cluster, name, parts, signal }) {
 		warning.textContent = problem ? `Note: ${problem}.` : "";
 		note.textContent = found.length > shownMax ? "More keys are not shown. Search to narrow the list."
 			: found.length > 0 ? "" : cluster.none(["key"], wanted ? "No matching keys." : "There are no keys here.");
-		list(keys, found.slice(0, shownMax), (k) => k.key, (k) => [h("a", { href: k.types ? keyLink(k.key) : folderLink(k.key), "aria-current": k.key === chosen && "true" },
+		const results = wanted ? `?${new URLSearchParams({ search: wanted, in: `/${folder}` })}` : "";
+		list(keys, found.slice(0, shownMax), (k) => k.key, (k) => [h("a", { href: k.types ? keyLink(k.key) + results : folderLink(k.key), "aria-current": k.key === chosen && "true" },
 			h("b", {}, k.key.slice(folder.length) || k.key), ...(k.types ?? []).filter((t) => t !== "value").map((t) => h("span", { class: "tag" }, t)),
 			h("small", {}, k.writer && k.time ? `${nameOf(k.writer)}, ${since(k.time)} ago` : "folder"))], () => h("li"));
 	};

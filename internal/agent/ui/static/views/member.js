@@ -2,10 +2,11 @@
 
 import { get, Refused, repeat } from "../agent.js";
 import { complaints, isNodeMaintenance } from "../checks.js";
-import { isLive, moodOf, stateOf, troubleOf } from "../cluster.js";
-import { badge, Maintenance, terms } from "../controls.js";
+import { isLive, problemsInWords, stateOf, troubleOf } from "../cluster.js";
+import { badge, eventsLink, Maintenance, terms } from "../controls.js";
 import { fill, h, list, table } from "../dom.js";
 import { clock, duration } from "../format.js";
+import { followProblems } from "./members.js";
 import { externalNodePage, Offerings } from "./node.js";
 
 /** @typedef {{ time: string, last: string, times: number, kind: string, text: string, by?: string, by_name?: string, names?: string[] }} Step */
@@ -21,6 +22,7 @@ const moods = /** @type {[RegExp, string][]} */ ([
 /** @type {import("../main.js").Page} */
 export async function memberPage(place) {
 	const { root, cluster, name, signal } = place;
+	cluster.focus(undefined, signal);
 	const first = await get(`/v1/hearsay/members/${encodeURIComponent(name)}`, signal).catch((error) => {
 		if (!(error instanceof Refused) || error.status !== 404) {
 			throw error;
@@ -56,8 +58,9 @@ export async function memberPage(place) {
 		m = cluster.members.get(first.id) ?? m;
 		const checks = isLive(m) && failing || [];
 		const successor = m.replaced && [...cluster.members.values()].find((other) => other.name === m.name && !other.replaced);
+		const reasons = [troubleOf(m, cluster.members), ...problemsInWords(cluster, m), checks.length > 0 && `${complaints(checks)}.`];
 		fill(state, [
-			badge(moodOf(m, failing && checks)), h("span", { class: "quiet" }, " ", troubleOf(m, cluster.members), " ", checks.length > 0 && `${complaints(checks)}.`),
+			badge(cluster.moodOf(m, failing && checks)), h("span", { class: "quiet" }, ` ${reasons.filter(Boolean).join(" ")} `),
 			successor && h("a", { href: `#/member/${successor.id}` }, `See the new ${m.name}`),
 		]);
 		for (const panel of offerings.panels) {
@@ -75,8 +78,11 @@ export async function memberPage(place) {
 		show();
 	};
 	const maintenance = new Maintenance(first.name, "/v1/agent/maintenance", showServices);
-	head.append(h("h1", {}, first.name), state, maintenance.element);
-	cluster.watch("members", signal, show);
+	head.append(h("h1", {}, first.name), state, eventsLink({ node: first.name }), maintenance.element);
+	for (const kind of ["members", "checks", "pulse"]) {
+		cluster.watch(kind, signal, show);
+	}
+	followProblems(cluster, signal);
 	repeat(2000, signal, async () => {
 		const why = await get(`/v1/hearsay/explain/${first.id}`, signal);
 		note.textContent = why.steps.length === 0 ? "This agent has not suspected this member since its own start. For earlier times, see the Events page." : why.dropped > 0 ? `${why.dropped} older events have been discarded.` : "";

@@ -15,28 +15,55 @@ const listMax = 100;
 /** @type {import("../main.js").Page} */
 export function membersPage({ root, cluster, signal }) {
 	root.append(h("h1", {}, "Members"), memberList(cluster, signal));
-	followChecks(cluster, signal);
+	followHealth(cluster, signal);
 	return "Members";
 }
 
 /**
- * Keeps the failing checks of the cluster up to date.
+ * Keeps the failing checks and the problems of the cluster up to date.
  *
  * @param {Cluster} cluster
  * @param {AbortSignal} signal
  */
-export function followChecks(cluster, signal) {
+export function followHealth(cluster, signal) {
+	keep(cluster, "failing", 2000, signal, () => failingChecks(signal));
+	followProblems(cluster, signal);
+}
+
+/**
+ * @param {Cluster} cluster
+ * @param {AbortSignal} signal
+ */
+export function followProblems(cluster, signal) {
+	keep(cluster, "problems", 5000, signal, async () => {
+		/** @type {import("../cluster.js").AgentProblem[]} */
+		const all = await get("/v1/hearsay/problems?all", signal);
+		return Map.groupBy(all, (p) => p.node_id);
+	});
+}
+
+/**
+ * Keeps a field of the cluster up to date while a page is open.
+ *
+ * @template {"failing" | "problems"} Field
+ * @param {Cluster} cluster
+ * @param {Field} field
+ * @param {number} every in milliseconds
+ * @param {AbortSignal} signal
+ * @param {() => Promise<Cluster[Field]>} read
+ */
+function keep(cluster, field, every, signal, read) {
 	signal.addEventListener("abort", () => {
-		if (cluster.linked) { // they would grow old, unlike all else that the next pages show
-			cluster.failing = undefined;
+		if (cluster.linked) { // it would grow old, unlike all else that the next pages show
+			cluster[field] = undefined;
 		}
 	});
-	repeat(2000, signal, async () => {
+	repeat(every, signal, async () => {
 		try {
-			cluster.failing = await failingChecks(signal);
+			cluster[field] = await read();
 		} catch (error) {
 			if (error instanceof Refused) { // without a connection, the whole page shows the last known state
-				cluster.failing = undefined;
+				cluster[field] = undefined;
 			}
 			throw error;
 		} finally {
@@ -59,9 +86,10 @@ export function memberList(cluster, signal) {
 		const all = [...present(cluster.members), ...cluster.departed];
 		const found = finder.select(all, (m) => [m.name, m.address, m.zone, versionOf(m)], (m, s) => cluster.moodOf(m) === s).sort(byMood(cluster));
 		list(roll.body, found.slice(0, listMax), (m) => m.id, (m) => {
+			const reasons = [complaints(checks(m)), ...new Set(cluster.problemsOf(m).map((p) => p.code))].filter(Boolean).join(", ");
 			return [
 				h("td", {}, h("a", { href: `#/member/${m.id}` }, m.name), m.self && h("small", { class: "quiet" }, " (this agent)")),
-				h("td", {}, badge(cluster.moodOf(m)), checks(m).length > 0 && h("small", { class: "quiet" }, ` ${complaints(checks(m))}`)),
+				h("td", {}, badge(cluster.moodOf(m)), reasons && h("small", { class: "quiet" }, ` ${reasons}`)),
 				h("td", { class: "code" }, m.address), h("td", { class: "code" }, versionOf(m)), h("td", {}, m.zone),
 				h("td", { class: "quiet" }, stateOf(m)),
 			];

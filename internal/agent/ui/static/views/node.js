@@ -2,7 +2,7 @@
 
 import { get, Refused, repeat } from "../agent.js";
 import { checksOfNode, instanceLink, statusOf, worstFirst } from "../checks.js";
-import { badge, terms } from "../controls.js";
+import { badge, eventsLink, terms } from "../controls.js";
 import { fill, h, list, table } from "../dom.js";
 import { checkTable, instancesOf } from "./services.js";
 
@@ -78,7 +78,7 @@ export async function externalNodePage({ root, cluster, name, signal }) {
 	if (!await look()) {
 		throw new Refused(404, `This agent knows no member or external node "${name}". It may have left the cluster.`);
 	}
-	root.append(h("div", { class: "head" }, h("h1", {}, name), state), h("div", { class: "columns" },
+	root.append(h("div", { class: "head" }, h("h1", {}, name), state, eventsLink({ node: name })), h("div", { class: "columns" },
 		h("div", { class: "stack" }, ...offerings.panels), h("section", { class: "panel" }, h("h2", {}, "Address and metadata"), about)));
 	repeat(3000, signal, async () => { await look(); });
 	return name;

@@ -2,7 +2,7 @@
 
 import { get, repeat } from "../agent.js";
 import { checksOfNode, instanceLink, nodeLink, statusOf as statusOfCheck, worstFirst } from "../checks.js";
-import { badge, Finder, Maintenance, remainder, terms } from "../controls.js";
+import { badge, eventsLink, Finder, Maintenance, remainder, terms } from "../controls.js";
 import { fill, h, list, table } from "../dom.js";
 import { brief, counted, withClocks } from "../format.js";
 import { sinceOf } from "../since.js";
@@ -154,7 +154,7 @@ export async function servicePage({ root, cluster, name, signal }) {
 	};
 	/** @type {Finder<Instance>} */
 	const finder = new Finder("Find instances", "ID, node, address, tag or metadata", statuses, show);
-	root.append(h("div", { class: "head" }, h("h1", {}, name), head), h("section", { class: "panel" }, finder.element, instances.table, rest));
+	root.append(h("div", { class: "head" }, h("h1", {}, name), head, eventsLink({ service: name })), h("section", { class: "panel" }, finder.element, instances.table, rest));
 	show();
 	repeat(2000, signal, async () => {
 		all = await instancesOf(name, signal);
@@ -186,7 +186,7 @@ export async function instancePage({ root, cluster, parts: [service = "", node =
 	};
 	const maintenance = new Maintenance(id, `/v1/agent/service/maintenance/${encodeURIComponent(id)}`, look);
 	await look();
-	root.append(h("div", { class: "head" }, h("h1", {}, id), status, maintenance.element),
+	root.append(h("div", { class: "head" }, h("h1", {}, id), status, eventsLink({ service: id, node }), maintenance.element),
 		h("div", { class: "columns" }, h("section", { class: "panel" }, h("h2", {}, "Instance"), about), h("section", { class: "panel" }, h("h2", {}, "Metadata"), meta)),
 		h("section", { class: "panel" }, h("h2", {}, "Checks"), checks.table));
 	repeat(2000, signal, look);
@@ -208,9 +208,10 @@ export function checkTable(caption, cluster) {
 			all.table.hidden = checks.length === 0;
 			none.hidden = checks.length > 0;
 			delay.hidden = !checks.some((c) => c.Output && c.CheckID !== "serfHealth" && isRemote(c, cluster));
+			const absence = checks.find((c) => c.CheckID === "serfHealth")?.Output;
 			list(all.body, [...checks].sort(worstFirst), (c) => c.CheckID, (c) => [
 				h("td", {}, c.CheckID === "serfHealth" ? "Gossip" : c.Name || c.CheckID, c.ServiceName && h("div", { class: "quiet" }, c.ServiceName)),
-				h("td", {}, badge(statusOfCheck(c)), sinceOf(c)), h("td", {}, ...outputOf(c, cluster)),
+				h("td", {}, badge(statusOfCheck(c)), sinceOf(c)), h("td", {}, ...outputOf(c, cluster, absence)),
 			], () => h("tr"));
 		},
 	};
@@ -231,12 +232,13 @@ function isRemote(c, cluster) {
 /**
  * @param {Check} c
  * @param {import("../cluster.js").Cluster} cluster
+ * @param {string} [absence] the agent's words on the node. All checks of a node that is gone have these as their output.
  * @returns {import("../dom.js").Child[]} all that this agent has of its output
  */
-function outputOf(c, cluster) {
+function outputOf(c, cluster, absence) {
 	const isCut = new Blob([c.Output]).size > publishedMax - 4 && isRemote(c, cluster);
 	return [
-		h("div", { class: "code output" }, c.CheckID === "serfHealth" ? withClocks(c.Output) : c.Output || c.Notes),
+		h("div", { class: "code output" }, c.Output === absence ? withClocks(c.Output) : c.Output || c.Notes),
 		isCut && h("small", { class: "quiet" }, `Only the first ${publishedMax} bytes are shared. The dashboard of the agent that runs the check shows more.`),
 	];
 }
