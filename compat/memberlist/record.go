@@ -25,7 +25,7 @@ const (
 
 // baseKey is the metadata that orders what a node says by the two protocols. It has an incarnation in memberlist's:
 // the record is at least as new as that claim. A node with this key copies the records of others to its half of
-// memberlist's protocol. Release 0.4 does not.
+// memberlist's protocol.
 const baseKey = "memberlist/base"
 
 func encodeBase(incarnation uint32) []byte { return binary.AppendUvarint(nil, uint64(incarnation)) }

@@ -169,7 +169,7 @@ func (m *Memberlist) serveStream(in inbound, reading chan struct{}) error {
 	case msg.Type == legacyTypePushPull:
 		return m.answerPushPull(s, msg, in.wrapping)
 	case msg.Type == legacyTypeUser:
-		if in.wrapping == overHearsay { // earlier releases drop it, and do not answer
+		if in.wrapping == overHearsay {
 			s.send(&legacyMessage{Type: legacyTypeAck}) //nolint:errcheck // the sender reports it
 		}
 		s.close()

@@ -132,11 +132,6 @@ func (m *Memberlist) announce() error {
 // does not copy it from hearsay's, be it one that joins later. The lock is held.
 func (m *Memberlist) announceLegacy() {
 	copied := m.protocol() == byHearsay
-	for _, p := range m.processes.known {
-		if p.base == 0 && !p.only {
-			copied = false
-		}
-	}
 	m.updates.owed = copied
 	claim := m.ownClaim(m.self)
 	if copied {
