@@ -313,13 +313,7 @@ func TestAClusterRollsFromTheLastReleaseAndBack(t *testing.T) {
 	command(t, ".", filepath.Join(dir, "tools/onhearsay"), source, "build", "-ldflags=-w", "-o", last.binary, ".")
 	on, _ := ourReleases(built(t, "hearsay", []string{source}, "."))
 	toAll := release{on.binary, []string{"HEARSAY_MEMBERLIST_BROADCAST=all"}, "hearsay"}
-	// A node of 0.6 can report a leave twice if a member restarts before the node has joined by both protocols.
-	// TestAQuickRollReportsEachLeaveOnce rolls today's nodes without this wait.
-	p := store(true)
-	p.stable = func(c *cluster) {
-		c.await("hearsay's protocol", func(n *node) bool { return n.cmd.Path != last.binary || c.count(n, "speaks_hearsay") == 1 })
-	}
-	roll(t, p, last, on, toAll, last)
+	roll(t, store(true), last, on, toAll, last)
 }
 
 func TestAClusterRollsFromMemberlistAndBack(t *testing.T) {

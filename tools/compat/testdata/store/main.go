@@ -89,9 +89,6 @@ func main() {
 	})
 	http.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, "\nmembers %d\nleaves %d\nwrites %d\n", list.NumMembers(), s.leaves.Load(), len(strings.Fields(string(s.LocalState(false)))))
-		if ours, ok := any(list).(interface{ Protocol() string }); ok {
-			fmt.Fprintf(w, "speaks_%s 1\n", ours.Protocol())
-		}
 	})
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM)
