@@ -221,7 +221,7 @@ func (p *Primary) respond(c Call, r message.Response, at Index, isWrite bool) {
 // release sends a waiter its response if its wait is over, and reports whether it is.
 func (p *Primary) release(w waiter) (isOver bool) {
 	isReadable := !w.isWrite && w.at <= p.readable
-	lacksOnlyFailedDisks := w.at <= p.replicated && p.failedDisks != ""
+	lacksOnlyFailedDisks := w.at <= p.replicated && p.lacksDisks
 	switch {
 	case w.at <= p.committed, isReadable:
 		w.reply(w.response)

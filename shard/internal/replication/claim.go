@@ -77,7 +77,7 @@ func (r *Round) Request() []message.Claim {
 }
 
 // HandleClaim answers the claim of another member. If it grants the claim, this member steps down or stops following, and passes on its
-// right to continue the shard's writer. mustSync is set if the disk should have the claimant's name before the answer leaves.
+// right to continue the shard's writer. mustSync is set if the note that lists the claimant should be synced before the answer leaves.
 //
 // A member grants only the claim of the member that its own layout makes the primary. Rivals with different layouts thus wait for the
 // news that one of them lacks, and do not take a shard from each other in turns. A member that is still greeting has no say in that.

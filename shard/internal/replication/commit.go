@@ -11,7 +11,7 @@ import (
 // advance applies the commit rule. It finds out how far the followers and the disks have come, and sends the responses that have waited
 // for that. It runs after each event that may have moved one of them.
 func (p *Primary) advance() {
-	wasReplicated, wasCommitted, hadEnoughDisks := p.replicated, p.committed, p.failedDisks == ""
+	wasReplicated, wasCommitted, hadEnoughDisks := p.replicated, p.committed, !p.lacksDisks
 
 	p.isAlone = !slices.ContainsFunc(p.followers, (*Progress).counts)
 	p.replicated = max(p.replicated, p.replicatedIndex())
@@ -23,14 +23,14 @@ func (p *Primary) advance() {
 	p.committed = max(p.committed, min(p.replicated, p.durableIndex(disks, quorum)))
 
 	// While too few disks work, nothing is committed. Reads then go on with what two members have in memory, and writes fail.
-	lacksDisks := p.failedDisks != ""
 	p.readable = max(p.readable, p.committed)
-	if lacksDisks {
+	if p.lacksDisks {
 		p.readable = p.replicated
 	}
 	p.check()
 
-	hasNewFailures := lacksDisks && (hadEnoughDisks || p.replicated > wasReplicated)
+	hasNewFailures := p.lacksDisks && (hadEnoughDisks || p.replicated > wasReplicated)
+	p.shard.assert(p.replicated >= wasReplicated && p.committed >= wasCommitted, "a commit is never undone")
 	if p.committed > wasCommitted || hasNewFailures {
 		p.releaseWaiters()
 	}
@@ -122,17 +122,20 @@ func (d *disks) add(of *place.Status, synced Index) {
 	}
 }
 
-// quorum returns how many disks must have a change for a commit: two, or all that there are. It has two exceptions.
+// quorum returns how many disks must have a change before it is committed. The rule is two, or all if there are fewer.
 func (p *Primary) quorum(d disks) int {
 	v := p.shard.view
-	hasOnlyDisk := v.Self.Disk != 0 && d.all == 1
-	switch {
-	case v.hasSuccessor && hasOnlyDisk:
-		// This member is stopping, and the others will not wait for it after a restart. A write that only its disk has would be
-		// missing then, so it commits nothing alone.
+
+	// A member that stops beside a successor insists on two disks, even if its own is the only one left. It then commits nothing
+	// more, which is intended: the successor may serve without it after a restart, and would lack such a write.
+	isOwnDiskTheLast := v.Self.Disk != 0 && d.all == 1
+	if v.hasSuccessor && isOwnDiskTheLast {
 		return 2
-	case v.isPair && d.slow+d.failed > 0:
-		// Each member of a pair waits for the other after a crash, so one disk is enough while the other does not work.
+	}
+
+	// After a crash, each member of a pair waits for the other. So one disk is enough while the other is slow or has failed.
+	isDegradedPair := v.isPair && d.slow+d.failed > 0
+	if isDegradedPair {
 		return 1
 	}
 	return min(d.all, 2)
@@ -140,15 +143,15 @@ func (p *Primary) quorum(d disks) int {
 
 // durableIndex returns the last change that a quorum of disks has synced.
 //
-// It returns none while a member could come back from a crash, and serve its old copy without waiting for the disks of that quorum.
-// That is so while the member's own disk does not name them.
+// In two cases it returns none, so that nothing is committed. In both, some member's disk does not list the other holders yet. If that
+// member crashed now, it would come back and serve its old copy without waiting for the disks that have the change.
 func (p *Primary) durableIndex(d disks, quorum int) Index {
 	switch {
-	case p.shard.view.namesNoPeer != nil:
+	case p.shard.view.mayRestartAlone != nil: // the first case
 		return none
-	case quorum == 0:
+	case quorum == 0: // the shard is in memory only
 		return p.last()
-	case p.isSavingFollowers():
+	case p.isSavingFollowers(): // the second case
 		return none
 	case quorum == 1:
 		return d.highest
@@ -156,25 +159,25 @@ func (p *Primary) durableIndex(d disks, quorum int) Index {
 	return d.second
 }
 
-// isSavingFollowers reports whether this member's disk works, and has yet to sync the note that names the followers. If it does not work,
-// the followers name each other instead; see [Shard.noteFellowFollowers].
+// isSavingFollowers reports whether this member's disk works, and has yet to sync the note that lists the followers. If it does not work,
+// the followers list each other instead; see [Shard.noteFellowFollowers].
 func (p *Primary) isSavingFollowers() bool {
 	s := p.shard
 	hasWorkingDisk := s.view.Self.Disk != 0 && s.view.Self.Health == place.Working
 	return hasWorkingDisk && s.log.Synced() < p.followersTicket
 }
 
-// noteFailedDisks notes whether enough disks work for a commit.
+// noteFailedDisks notes whether so many disks have failed that no commit is possible. Writes then fail, instead of waiting in vain.
 func (p *Primary) noteFailedDisks(d disks, quorum int) {
-	s := p.shard
+	s, lackedDisks := p.shard, p.lacksDisks
 	p.hasDisks = d.all > 0
-	blocker := s.view.namesNoPeer
+	blocker := s.view.mayRestartAlone
+	isBlockedForGood := blocker != nil && blocker.Health == place.Failed
+	p.lacksDisks = isBlockedForGood || d.all-d.failed < quorum
 	switch {
-	case blocker != nil && blocker.Health == place.Failed:
+	case isBlockedForGood:
 		p.failedDisks = strconv.Quote(s.env.NameOf(blocker.ID))
-	case d.all-d.failed >= quorum:
-		p.failedDisks = ""
-	case p.failedDisks == "":
+	case p.lacksDisks && !lackedDisks:
 		p.failedDisks = p.nameFailedDisks()
 	}
 }
@@ -217,7 +220,7 @@ func (p *Primary) save(upTo Index) {
 // unsavedKept is the capacity up to which an empty slice of unsaved changes is used again. A larger one is left over from a burst.
 const unsavedKept = 4
 
-// awaitNote is called when the log has just been given the note that names the followers. Once that is synced, the disk also has all
+// awaitNote is called when the log has just been given the note that lists the followers. Once that is synced, the disk also has all
 // that the log was given before, including the state with which the term began.
 func (p *Primary) awaitNote() {
 	log := p.shard.log

@@ -51,7 +51,7 @@ func TestAChangeIsDurableWhenTwoDisksHaveItOrAllThatCan(t *testing.T) {
 		"a bad one in no pair":    {[]Index{3, 2}, func(p *Primary) { p.followers[0].status.Health = place.Failed }, 2, true},
 
 		"a stopping member alone":            {[]Index{3}, func(p *Primary) { p.shard.view.hasSuccessor = true }, none, true},
-		"a disk that names no other":         {[]Index{3, 3, 3}, func(p *Primary) { p.shard.view.namesNoPeer = &place.Status{Health: place.Slow} }, none, false},
+		"a disk that names no other":         {[]Index{3, 3, 3}, func(p *Primary) { p.shard.view.mayRestartAlone = &place.Status{Health: place.Slow} }, none, false},
 		"the followers' names are not saved": {[]Index{1, 3, 3}, func(p *Primary) { p.followersTicket = 1 }, none, false},
 		"nor can they be":                    {[]Index{1, 3, 3}, func(p *Primary) { p.followersTicket, p.shard.view.Self.Health = 1, place.Slow }, 3, false},
 	} {
@@ -64,7 +64,7 @@ func TestAChangeIsDurableWhenTwoDisksHaveItOrAllThatCan(t *testing.T) {
 		}
 		d := p.countDisks()
 		p.noteFailedDisks(d, p.quorum(d))
-		if got := p.durableIndex(d, p.quorum(d)); got != c.want || (p.failedDisks != "") != c.isBad || p.hasDisks != (c.disks != nil) {
+		if got := p.durableIndex(d, p.quorum(d)); got != c.want || p.lacksDisks != c.isBad || p.hasDisks != (c.disks != nil) {
 			t.Errorf("%s: the changes up to %d are durable, want %d; the bad disks are %q", name, got, c.want, p.failedDisks)
 		}
 	}
@@ -150,6 +150,7 @@ func TestAPrimarySavesEachChangeOnceAFollowerHasIt(t *testing.T) {
 	for range changes {
 		p.Propose(replica.ItemOf("k", ""))
 	}
+	p.followers[0].NextPart(backlogMax)
 	for n := range Index(changes + 1) {
 		p.followers[0].handleVerdict(message.Accepted, before+n)
 		if got := files.Ticket(); got != uint64(n) {
@@ -167,6 +168,7 @@ func TestAReadOfADeletedKeyWaitsUntilTheDeletionIsCommitted(t *testing.T) {
 	p := primaryOfThree(t)
 	p.advance()
 	p.Propose(replica.ItemOf("k", ""))
+	p.followers[0].NextPart(backlogMax)
 	deletion := p.last()
 	for _, c := range []struct{ match, awaited Index }{{deletion - 1, deletion}, {deletion, 0}} {
 		p.followers[0].handleVerdict(message.Accepted, c.match)

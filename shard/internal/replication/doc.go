@@ -28,7 +28,11 @@
 // Only one member at a time may use a writer, and it passes that right to the next primary. A vector therefore grows by one entry only
 // when a primary is lost. The number of a change of the present writer is its *index*.
 //
-// A copy is *complete* if it descends from the shard's beginning, so that a key which it lacks does not exist.
+// A copy is *complete* if it descends from the shard's beginning, so that a key which it lacks does not exist. A complete copy is *live*
+// if it has been served in its member's present run. One that has only been read from the disk is *saved*, and may be outdated.
+//
+// A *holder* is the files of one member, and is known by their random number, the *disk* of its status. Beside each copy, a disk has a
+// *note* that lists the holders which may have a later state. After a restart, the member does not serve its copy without asking them.
 //
 // # Claims
 //
@@ -55,24 +59,29 @@
 //
 // # Why the guarantees hold
 //
-// The numbers are those of package shard.
+// The numbers are those of package shard, which states each guarantee exactly.
 //
-//  1. The primary waits for a follower and for two disks. A running member gives a copy up only for one that includes it, or when
-//     the primary and all followers have its changes. Followers are chosen among reachable members, whether or not reads occur.
-//  2. A value disappears only through a change by a primary that had the same write, and a join keeps all others. A key has two values only
-//     if the primary that wrote each had not seen the other. A damaged copy is never joined.
-//  3. Every running member with data is known to all and reachable, so a claim stops the previous primary, or finds it crashed and
-//     stops its followers from accepting what is still in flight. Primaries therefore serve one after another. Every response rests on a
-//     state that two members had, one of which survives and answers the claim. The next primary thus continues the same history,
-//     with its deduplication records, and each call takes effect at the moment when a primary executes it. A primary saves a change only
-//     when a follower has it, so it brings nothing new when it returns from a crash.
-//  4. A copy is complete only if it includes a complete copy of a running member, if it includes all copies on disks that package holders
-//     asks for, or if a claim has found none while no member was absent. No call is served from any other copy. Nor is a complete copy
-//     served if the primary and a follower have both stopped with disks that may have later writes.
-//  5. A vector never forgets a dot. Expiry is a deletion by the primary, so a later primary's clock cannot undo it. A caller sends the
-//     newest state that it has seen with each deletion, and the primary refuses if it lacks that.
-//  6. The driver checks the limits of memory before it proposes a change.
-//  7. Each disk names the members that may have a later state, before those can acknowledge a write without it; see package holders.
+//  1. A write returns when two members and two disks have it. The primary waits for a follower and for two disks. A running member gives
+//     a copy up only for one that includes it, or when the primary and all followers have its changes. Followers are chosen among
+//     reachable members, whether or not reads occur.
+//  2. No acknowledged write is dropped silently. A value disappears only through a change by a primary that had the same write, and a
+//     join keeps all others. A key has two values only if the primary that wrote each had not seen the other. A damaged copy is never
+//     joined.
+//  3. Calls are linearizable while no running member is suspected. Every running member with data is known to all and reachable, so a
+//     claim stops the previous primary, or finds it crashed and stops its followers from accepting what is still in flight. Primaries
+//     therefore serve one after another. Every response rests on a state that two members had, one of which survives and answers the
+//     claim. The next primary thus continues the same history, with its deduplication records, and each call takes effect at the moment
+//     when a primary executes it. While it serves, a primary logs a change only when a follower has it, so it rarely brings anything new
+//     when it returns from a crash.
+//  4. An unreachable key is not reported as missing. A copy is complete only if it includes a complete copy of a running member, if it
+//     includes all copies on disks that package holders asks for, or if a claim has found none while no member was absent. No call is
+//     served from any other copy. Nor is a complete copy served if the primary and a follower have both stopped with disks that may have
+//     later writes.
+//  5. A deleted key stays gone. A vector never forgets a dot. Expiry is a deletion by the primary, so a later primary's clock cannot undo
+//     it. A caller sends the newest state that it has seen with each deletion, and the primary refuses if it lacks that.
+//  6. A write that does not fit changes nothing. The driver checks the limits of memory before it proposes a change.
+//  7. After a stop of all, a key is unavailable until enough disks are back. Each disk lists the members that may have a later state,
+//     before those can acknowledge a write without it; see package holders.
 //
 // Sources: Oki and Liskov, Viewstamped Replication, PODC 1988; DeCandia et al., Dynamo, SOSP 2007.
 package replication

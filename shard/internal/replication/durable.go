@@ -33,6 +33,7 @@ func (d *Durable) expect(disk Disk, ticket uint64, at Index) {
 	d.pending = min(d.pending+1, len(d.marks))
 	d.marks[d.pending-1] = mark{ticket, at}
 	d.follow(disk)
+	d.shard.assert(d.pending == 0 || d.isSubscribed, "a disk reports the sync of each pending mark")
 }
 
 // HandleSync is called after a sync of the disk, and sends the responses that have waited for it.

@@ -69,24 +69,30 @@ func (s *Shard) HandlePart(part message.Part) message.Verdict {
 	return message.Accepted
 }
 
-// losePrimary is called when a follower can no longer reach its primary. The primary has not waited for a follower that was still
-// joining, so that one's copy may lack acknowledged writes.
+// losePrimary is called when a follower can no longer reach its primary, while the shard still has the view from before.
+//
+// Writes do not wait for a follower that is still joining, so such a follower may lack acknowledged ones, and must not go on with its copy.
 func (s *Shard) losePrimary() {
-	primary := s.view.Statuses[s.promised.Run]
+	primary, wasReachable := s.view.Statuses[s.promised.Run]
 	isJoining := s.view.Self.Phase == place.Copying
-	wasNotCounted := isJoining || s.copies == 1
+	mayLackWrites := isJoining || s.copies == 1
+	mayReturnWithThem := wasReachable && primary.Disk != 0
 	switch {
-	case s.view.IsCache && wasNotCounted: // it may have missed an invalidation
+	case s.view.IsCache && mayLackWrites: // it may have missed an invalidation
 		s.discard(primary)
-	case isJoining && primary.Disk != 0: // the primary may return with those writes, so the copy counts only as a saved one
+	case isJoining && mayReturnWithThem: // the copy now counts only as a saved one, whose note lists the primary
 		s.following, s.complete = false, false
 	}
 }
 
-// noteFellowFollowers has a follower name all the shard's members on its disk, if the primary's disk does not work. Usually it names
-// only the primary, whose own disk names the followers.
+// noteFellowFollowers adds all other homes of the shard to a follower's note, if the primary's disk does not work.
+//
+// A follower's note usually lists only the primary, and the primary's note lists the followers. After a stop of all members, that chain
+// leads a claimant to every disk that may have later writes. If the primary cannot save its note, the followers must complete the chain.
 func (s *Shard) noteFellowFollowers() {
-	if !s.following || s.view.Statuses[s.promised.Run].Health == place.Working {
+	primary, isReachable := s.view.Statuses[s.promised.Run]
+	hasBadDisk := isReachable && primary.Health != place.Working
+	if !s.following || !hasBadDisk {
 		return
 	}
 	var others []uint64

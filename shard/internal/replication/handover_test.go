@@ -92,7 +92,7 @@ func TestAPrimaryReleasesACopyOnlyWhenItIsNotNeeded(t *testing.T) {
 		"a follower lacks a change":     {place.Status{Run: 4}, 4, nil, message.AskAgain},
 		"the copy of a follower":        {place.Status{Run: 2}, 2, nil, message.Keep},
 		"the member is suspected":       {place.Status{Run: 5}, 2, nil, message.AskAgain},
-		"too few disks work":            {onDisk, 3, func(p *Primary, _ *message.Report) { p.failedDisks = "n1" }, message.Keep},
+		"too few disks work":            {onDisk, 3, func(p *Primary, _ *message.Report) { p.lacksDisks = true }, message.Keep},
 		"the shard is moving":           {onDisk, 2, func(p *Primary, _ *message.Report) { p.isPlaced = false }, message.AskAgain},
 		"the primary waits for others":  {onDisk, 9, func(p *Primary, _ *message.Report) { p.isWaiting = true }, message.Keep | message.Unavailable},
 		"the primary has stepped down":  {onDisk, 2, func(p *Primary, _ *message.Report) { p.shard.StepDown() }, message.AskAgain},

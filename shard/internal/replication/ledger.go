@@ -12,11 +12,14 @@ import (
 // Ledger is a member's list of the others that have files of the map, for all its shards. A claimant judges saved copies by the ledgers
 // of the members that answer; see package holders. A member without a disk keeps one too, since it may have to judge their copies.
 //
-// The list changes in these ways, and the driver saves it after each:
+// Each entry has four marks, which decide whether a claimant may serve a shard while that holder is absent:
 //
-//   - A reachable member with a disk is added, and is marked as alone if it is the only one.
-//   - When all shards are complete and placed, the absent members fall behind, and the marks are brought up to date.
-//   - The driver gives up an absent member that will not return with its files. That member is removed once it is behind, too.
+//   - Alone: the holder may have committed writes on its own disk only, so no other disk can make up for it.
+//   - Behind: all shards have been served and copied without it, so it has nothing that the others lack.
+//   - GivenUp: it will not return with its files, so nobody waits for it. The entry is removed once the holder is behind, too.
+//   - Unseen: this member has not met it in the present run, and knows it only from a disk.
+//
+// The driver saves the list after each change.
 //
 // The zero value is an empty ledger. It is not safe for concurrent use.
 type Ledger struct {
@@ -52,11 +55,14 @@ func (l *Ledger) noteAbsent(disk uint64, now time.Time) {
 	}
 }
 
-// Restore takes the list that an earlier run has saved. If this member's files were found damaged or copied, former describes them
-// as they were, and otherwise it is zero. Those files may have had writes that nobody else has, and will not return.
+// Restore begins a run with the list that the last run has saved. All holders on it count as absent until they are seen.
+//
+// former is zero, unless this member's own files were found damaged or copied. The member then has a new number for them, and former
+// has the old one. The undamaged files count as a holder that has gone for good, so that a shard which needs them counts its loss.
 func (l *Ledger) Restore(saved holders.List, former holders.Holder, now time.Time) {
 	if former.Disk != 0 {
-		former.Alone, former.GivenUp = !saved.HasCurrent(), true
+		former.GivenUp = true
+		former.Alone = !saved.HasCurrent() // all other holders were behind, so this member was writing alone
 		saved.Add(former)
 	}
 	for i := range saved {
@@ -94,12 +100,13 @@ func (l *Ledger) NoteView(v *View, nameOf func(member.NodeID) string, now time.T
 	}
 	// If this member crashes, the only other holder goes on alone. A member that stops decides that in NoteStop.
 	others := l.list.Where(func(h holders.Holder) bool { return !h.Behind })
-	if len(others) == 1 && v.Self.Phase < place.Draining {
+	crashLeavesOne := len(others) == 1 && v.Self.Phase < place.Draining
+	if crashLeavesOne {
 		l.list.Find(others[0].Disk).Alone = true
 	}
 }
 
-// notePresent adds or renews the entry of a reachable member.
+// notePresent adds or renews the entry of a reachable member. A renewed entry loses all marks but Alone.
 func (l *Ledger) notePresent(status place.Status, nameOf func(member.NodeID) string) {
 	for i := range l.list {
 		h := &l.list[i]
@@ -133,25 +140,25 @@ func (l *Ledger) GiveUp(absent holders.Holder) bool {
 	return true
 }
 
-// IsOutdated reports whether [Ledger.GoOn] would change the list.
-func (l *Ledger) IsOutdated(v *View) bool { return !slices.Equal(l.list, l.goneOn(v)) }
+// IsOutdated reports whether [Ledger.MarkAbsentBehind] would change the list.
+func (l *Ledger) IsOutdated(v *View) bool { return !slices.Equal(l.list, l.withAbsentBehind(v)) }
 
-// GoOn notes that all shards are complete and placed among the members of a view, so the absent holders have nothing that those lack. It
+// MarkAbsentBehind notes that all shards are complete and placed among the members of a view, so the absent holders have nothing that those lack. It
 // returns the holders that it has removed, because they were given up.
-func (l *Ledger) GoOn(v *View) (removed holders.List) {
+func (l *Ledger) MarkAbsentBehind(v *View) (removed holders.List) {
 	removed = l.list.Where(func(h holders.Holder) bool { return h.GivenUp })
-	l.list = l.goneOn(v)
+	l.list = l.withAbsentBehind(v)
 	for _, h := range removed {
 		delete(l.absentSince, h.Disk)
 	}
 	return removed
 }
 
-// goneOn returns the list for a map that has all its shards without the absent members.
-func (l *Ledger) goneOn(v *View) holders.List {
+// withAbsentBehind returns the list for a map that has all its shards without the absent members. It lacks those that are given up.
+func (l *Ledger) withAbsentBehind(v *View) holders.List {
 	next := l.list.Where(holders.Holder.IsAwaited)
 	present := len(next) - len(next.Where(l.isAbsent))
-	mayBeLeftAlone := present == 1 || v.isPair
+	mayBeLeftAlone := present == 1 || v.isPair // if this member or the other of the pair crashes
 	for i := range next {
 		h := &next[i]
 		h.Behind = l.isAbsent(*h)
@@ -177,12 +184,13 @@ func (l *Ledger) NoteStop(v *View) (mayGetMore []uint64) {
 			working = append(working, status.Disk)
 		}
 	}
+	goesOnWithoutDisks := goesOn && len(working) == 0
 	for i := range l.list {
 		h := &l.list[i]
 		switch {
 		case len(working) == 1 && h.Disk == working[0]:
 			h.Alone = true
-		case len(working) == 0 && goesOn && h.IsAwaited():
+		case goesOnWithoutDisks && h.IsAwaited():
 			h.Alone = true
 			mayGetMore = append(mayGetMore, h.Disk)
 		}

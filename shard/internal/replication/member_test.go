@@ -398,7 +398,7 @@ func (n *node) reviewLedger() {
 	isWhole := s.IsPlaced() && !s.IsUnavailable()
 	if n.status.Phase == place.Serving && isWhole && n.ledger.IsOutdated(n.view) {
 		n.editLedger(func() {
-			for _, removed := range n.ledger.GoOn(n.view) {
+			for _, removed := range n.ledger.MarkAbsentBehind(n.view) {
 				w.deleteFact(removed.Disk)
 			}
 		})

@@ -48,16 +48,17 @@ type Primary struct {
 
 	// hasDisks is set if this member or a follower that counts has a disk.
 	hasDisks bool
-	// failedDisks is empty while enough disks work for a commit. Otherwise it names the members whose disks are lacking.
+	// lacksDisks is set while too few disks work for a commit. failedDisks then names their members, for the text of an error.
+	lacksDisks  bool
 	failedDisks string
 
 	// disk is how far this member's own disk has the shard.
 	disk Durable
 	// unsaved are the changes that the log has not been given yet.
 	//
-	// Invariant: with a log, they are exactly this term's changes after replicated.
+	// Invariant: they come after replicated, and run up to the last change without a gap.
 	unsaved []replica.Change
-	// followersTicket is the ticket of the note that names the followers.
+	// followersTicket is the ticket of the note that lists the followers.
 	followersTicket uint64
 
 	// removals are the changes after readable that have left no dot in the record of their key, in order.
@@ -113,12 +114,17 @@ func (p *Primary) check() {
 	s := p.shard
 	s.assert(s.primary == p, "a primary does nothing after it has stepped down")
 	s.assert(s.complete && !p.isWaiting, "only a complete copy is served")
+	s.assert(p.committed >= none, "an index is never below none")
 	s.assert(p.committed <= p.readable, "a committed change is readable")
 	s.assert(p.readable <= p.replicated, "a readable change is replicated")
 	s.assert(p.replicated <= p.last(), "a replicated change has been proposed")
 	if n := len(p.unsaved); n > 0 {
-		s.assert(Index(p.unsaved[0].N) > p.replicated, "the log has each replicated change")
-		s.assert(p.unsaved[n-1].Dot == s.writer, "the unsaved changes end with the last one")
+		first := Index(p.unsaved[0].N)
+		s.assert(first > p.replicated, "the log has each replicated change")
+		s.assert(first+Index(n-1) == p.last(), "the unsaved changes run up to the last one without a gap")
+	}
+	for _, f := range p.followers {
+		s.assert(f.state != current || f.match <= f.sent, "a follower acknowledges no more than it has been sent")
 	}
 }
 
@@ -139,7 +145,7 @@ func (p *Primary) Copies() int {
 	return copies
 }
 
-// FullFollower returns a follower that says that it is full, or nil.
+// FullFollower returns a follower that has reached its limit of memory, or nil. The driver then refuses writes that add data.
 func (p *Primary) FullFollower() Peer {
 	for _, f := range p.followers {
 		if f.peer.Status().Full {
@@ -167,10 +173,15 @@ func (p *Primary) WhoLacksSpace(isShort bool) (short *place.Status) {
 	}
 	count(&v.Self, isShort)
 	for _, f := range p.followers {
-		status := f.peer.Status()
-		count(status, status.Short)
+		if status := f.peer.Status(); f.counts() {
+			count(status, status.Short)
+		}
 	}
-	if withRoom >= min(all, 2) || (v.isPair && withRoom == 1) {
+	needed := min(all, 2)
+	if v.isPair {
+		needed = 1
+	}
+	if withRoom >= needed {
 		return nil
 	}
 	return short
@@ -234,7 +245,7 @@ func (p *Primary) reconfigure() {
 	s, before := p.shard, p.followers
 	p.followers, p.fullStandIn = nil, nil
 	p.reconfigured, p.isPlaced = p.last(), false
-	var names []uint64
+	var listed []uint64 // for the note
 	for _, home := range s.view.Homes[s.id][1:] {
 		peer := s.view.Peers[home.Run]
 		f := followerAt(before, peer)
@@ -243,22 +254,24 @@ func (p *Primary) reconfigure() {
 				p.fullStandIn = peer
 				continue
 			}
-			if home.StandsIn && peer.Status().Short && len(p.followers) > 0 { // it would add no disk with room
+			addsNoRoom := home.StandsIn && peer.Status().Short
+			if addsNoRoom && len(p.followers) > 0 { // it is not needed as a second copy either
 				continue
 			}
 			f = newProgress(p, peer)
 		}
 		f.status, f.standsIn = s.view.Statuses[home.Run], home.StandsIn
 		p.followers = append(p.followers, f)
-		names = append(names, f.status.Holder())
+		listed = append(listed, f.status.Holder())
 	}
 	for _, f := range before {
 		if !slices.Contains(p.followers, f) {
 			f.dismiss()
 		}
 	}
-	hasNewNote := s.setNote(true, names)
-	if hasNewNote || p.disk.synced == none {
+	hasNewNote := s.setNote(true, listed)
+	isDiskUntracked := p.disk.synced == none // as at the beginning of a term
+	if hasNewNote || isDiskUntracked {
 		p.awaitNote()
 	}
 	p.advance()

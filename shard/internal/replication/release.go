@@ -101,7 +101,7 @@ func (p *Primary) advise(from place.Status, held message.Holding) message.Advice
 		return message.AskAgain
 	case !isNeededOnDisk:
 		return message.Discard
-	case p.failedDisks != "": // no commit is in sight
+	case p.lacksDisks: // no commit is in sight
 		return message.Keep
 	}
 	return message.AskAgain

@@ -22,7 +22,7 @@ type Shard struct {
 	//
 	// Invariant: the log has been given all of it, except for the primary's unsaved changes.
 	copy *replica.Replica
-	// complete is set if the copy descends from the shard's beginning and has been served in this run.
+	// complete is set if the copy is complete and live. A saved copy has only note.Complete.
 	//
 	// Invariant: complete implies note.Complete.
 	complete bool
@@ -90,6 +90,7 @@ func (s *Shard) Load(log Log, saved *replica.Replica, note holders.Note, formerD
 // Free drops the copy from memory at the end of a run. It leaves the disk as it is, which must be closed.
 func (s *Shard) Free() {
 	s.StepDown()
+	s.interruptAwaited()
 	s.copy, s.salvage = replica.New(), nil
 	s.complete, s.note.Damaged = false, false
 	s.env.Resized()
@@ -103,6 +104,7 @@ func (s *Shard) check() {
 	if s.primary != nil {
 		s.assert(s.promised.Run == s.view.Self.Run, "a primary has promised its own term")
 		s.assert(!s.following, "a primary follows nobody")
+		s.assert(!s.primary.isWaiting || len(s.primary.followers) == 0, "a primary that waits has no followers")
 		s.assert(s.copy.Seen[s.writer.Writer] == s.writer.N, "a primary's copy ends with the last change of its writer")
 	}
 }
@@ -226,7 +228,7 @@ func (s *Shard) dropSalvage() {
 	s.salvage = nil
 }
 
-// discard forgets all of the shard but the promised term. The note keeps the name of the holder that has the shard now.
+// discard forgets all of the shard but the promised term. The note then lists the primary, which has the shard now.
 func (s *Shard) discard(primary place.Status) {
 	s.assert(s.primary == nil, "a primary keeps its copy")
 	if s.IsEmpty() {

@@ -97,13 +97,16 @@ func (r *Round) vanished(recent message.Recent, survivor *place.Status) holders.
 		return nil
 	}
 	absent := r.absent.Where(func(h holders.Holder) bool { return slices.Contains(recent.Holders, h.Disk) })
-	areAllAbsent := len(absent) == len(recent.Holders)
-	if len(absent) < 2 && !areAllAbsent {
+	// A commit needs two disks, so a single absent holder hides no write, unless it was the only one.
+	mayHaveCommitted := len(absent) >= 2 || (len(absent) == 1 && len(recent.Holders) == 1)
+	if !mayHaveCommitted {
 		return nil
 	}
-	spansZones := slices.ContainsFunc(absent, func(h holders.Holder) bool { return h.Zone != absent[0].Zone })
-	isHomeElsewhere := len(absent) > 0 && survivor.Zone != absent[0].Zone && slices.Contains(recent.Holders, survivor.Holder())
-	if isHomeElsewhere && !spansZones { // each write has reached a second zone
+	// A commit also needs a second zone if the shard has one, so the holders of one zone hide no write from a home in another.
+	zone := absent[0].Zone
+	areInOneZone := !slices.ContainsFunc(absent, func(h holders.Holder) bool { return h.Zone != zone })
+	isHomeInOtherZone := survivor.Zone != zone && slices.Contains(recent.Holders, survivor.Holder())
+	if areInOneZone && isHomeInOtherZone {
 		return nil
 	}
 	return absent
@@ -113,12 +116,12 @@ func (r *Round) vanished(recent message.Recent, survivor *place.Status) holders.
 func (s *Shard) judgeGap(vanished holders.List) (_ Verdict, awaits string) {
 	stopped := vanished.Where(func(h holders.Holder) bool { return h.GivenUp || s.env.FateOf(h.ID) == Stopped })
 	awaited := stopped.Where(holders.Holder.IsAwaited)
-	haveStopped := len(stopped) >= min(len(vanished), 2)
+	hasQuorumStopped := len(stopped) >= min(len(vanished), 2) // so some writes may be on stopped disks alone
 	isUndecided := func(h holders.Holder) bool { return h.IsAwaited() && s.env.FateOf(h.ID) == Undecided }
 	switch {
-	case haveStopped && len(awaited) > 0:
+	case hasQuorumStopped && len(awaited) > 0:
 		return Waiting, namesOf(awaited)
-	case haveStopped:
+	case hasQuorumStopped: // and all of them are given up
 		return Partial, ""
 	case slices.ContainsFunc(vanished, isUndecided):
 		return Failed, ""

@@ -34,7 +34,7 @@ func (c *Claim) judge(isFull bool) (_ Verdict, awaits string) {
 		return Whole, ""
 	}
 	if c.hasLiveCopy() {
-		if isFull && c.canLeaveOnOtherDisks() {
+		if isFull && c.isKeptElsewhere() {
 			return Waiting, "a member that has stopped, since the others have no room for its keys"
 		}
 		c.gap = c.findGap()
@@ -50,8 +50,9 @@ func (c *Claim) judge(isFull bool) (_ Verdict, awaits string) {
 	return c.round.judgeNoCopy()
 }
 
-// canLeaveOnOtherDisks reports whether all complete copies are at other members, which are stopping and will keep them on their disks.
-func (c *Claim) canLeaveOnOtherDisks() bool {
+// isKeptElsewhere reports whether the shard's live copies are all at members that are stopping, and that will keep them on their
+// disks. A claimant that is full then need not fetch the shard, since nothing is lost. The caller has found at least one live copy.
+func (c *Claim) isKeptElsewhere() bool {
 	if c.shard.complete {
 		return false
 	}

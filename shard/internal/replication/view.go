@@ -27,8 +27,9 @@ type View struct {
 	// hasSuccessor is set if this member is stopping, and another with a disk has served since it began to stop. After a restart,
 	// that one may serve without waiting for this one.
 	hasSuccessor bool
-	// namesNoPeer is a member that serves beside others with disks, and whose status says [place.Status.NamesNoPeer]. It may be nil.
-	namesNoPeer *place.Status
+	// mayRestartAlone is a serving member whose disk has stopped working before it could list any other holder, or nil. After a crash,
+	// that member would take its old copies for the only ones, so nothing is committed while it serves beside others with disks.
+	mayRestartAlone *place.Status
 }
 
 // NewView returns the view that follows another. before is nil for the first view of a run.
@@ -56,7 +57,7 @@ func NewView(before *View, m Members) *View {
 	v.isPair = len(servingDisks) == 2
 	i := slices.IndexFunc(servingDisks, func(status place.Status) bool { return status.NamesNoPeer })
 	if i >= 0 && len(servingDisks) > 1 {
-		v.namesNoPeer = &servingDisks[i]
+		v.mayRestartAlone = &servingDisks[i]
 	}
 	return v
 }
