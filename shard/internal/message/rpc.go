@@ -43,6 +43,8 @@ type Recent struct {
 	Primaries []uint64 // runs
 	// IsDoubted is set if the member has served the shard although some of them were silent.
 	IsDoubted bool `json:",omitzero"`
+	// NeedsSnapshot is set if the member has told a primary so. Writes have not waited for it since, whatever its zone.
+	NeedsSnapshot bool `json:",omitzero"`
 }
 
 // Offer proposes that a member follows a shard.

@@ -121,6 +121,19 @@ func TestAClaimantWithoutALiveCopyServesOnlyIfNobodyCanHaveMore(t *testing.T) {
 	}
 }
 
+func TestASurvivorInAnotherZoneServesUnlessItHasNeededASnapshot(t *testing.T) {
+	for needsSnapshot, want := range map[bool]Verdict{false: Whole, true: Waiting} {
+		a := claimant(t)
+		a.view.Self.Disk, a.view.Self.Zone, a.answers, a.round.Peers = 1, "b", nil, nil
+		a.own.Holders = holders.List{{Disk: 2, Zone: "a"}, {Disk: 3, Zone: "a"}}
+		a.complete, a.note.Complete, a.log = true, true, new(countingLog)
+		a.recent = message.Recent{Holders: []uint64{1, 2, 3}, Primaries: []uint64{2}, NeedsSnapshot: needsSnapshot}
+		if got := a.finish(); got != want {
+			t.Errorf("it has needed a snapshot: %t, and the verdict is %d", needsSnapshot, got)
+		}
+	}
+}
+
 func TestAFullClaimantLeavesAShardOnlyWithAMemberThatKeepsIt(t *testing.T) {
 	for _, c := range []struct {
 		isFull, hasCopy, keeps bool

@@ -23,6 +23,7 @@
 //
 // A *run* of a member lasts from Open to Close or to a crash, and has a random number. A *layout* assigns each shard its *homes*: a
 // primary and some followers. Each member derives the layout from the members that it can reach, so two members may disagree for a while.
+// A *stand-in* is an additional follower, which takes the place of one that is restarting, or whose disk is bad or short of space.
 //
 // Each change has a *dot*, which consists of a *writer* and that writer's next number. A copy has a *vector* of the dots that it has seen.
 // Only one member at a time may use a writer, and it passes that right to the next primary. A vector therefore grows by one entry only
@@ -47,8 +48,8 @@
 // a primary once had. A change passes through three stages:
 //
 //  1. It is *proposed* when the primary has applied it to its own copy in memory.
-//  2. It is *replicated* when a follower has it in memory, too. That follower must be in another zone, if such a follower has a copy that is
-//     not still being transferred. Followers that are still joining do not count, and without any other the primary is enough.
+//  2. It is *replicated* when a follower has it in memory, too. Followers that are still joining do not count, and if no follower
+//     counts, the primary is enough. If some followers are in other zones, it must be one of those, unless all of them need snapshots.
 //  3. It is *committed* when it is replicated and has been synced to two disks of the shard's members, or to all that they have.
 //
 // A write is acknowledged when it is committed, and so is its retry. A read waits until the last change of its key is committed.

@@ -24,6 +24,7 @@ func (s *Shard) HandleOffer(primary place.Status, o message.Offer, snapshot *rep
 		s.install(snapshot, note)
 	}
 	s.following = s.copy.Seen.Includes(o.Seen)
+	s.recent.NeedsSnapshot = !s.following
 	if !s.following {
 		return message.Differs
 	}

@@ -154,7 +154,8 @@ func (l *Ledger) MarkAbsentBehind(v *View) (removed holders.List) {
 	return removed
 }
 
-// withAbsentBehind returns the list for a map that has all its shards without the absent members. It lacks those that are given up.
+// withAbsentBehind returns the list for a map that has all its shards without the absent members. It lacks those that are given up,
+// marks the absent ones as behind, and marks a present one as alone if a single crash could leave it so.
 func (l *Ledger) withAbsentBehind(v *View) holders.List {
 	next := l.list.Where(holders.Holder.IsAwaited)
 	present := len(next) - len(next.Where(l.isAbsent))

@@ -8,8 +8,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
-// Index is the number of a change of the primary's writer. A member that is at some index also has the state with which the
-// term began, so all changes of earlier writers count as index 0.
+// Index is the number of a change of the primary's writer. Indexes go on from one term to the next if the writer is passed on.
+// The changes of all other writers count as index 0. A member that is at any index from 0 on has the state with which the term began.
 type Index int64
 
 // none is the index of a member that lacks even the state with which the term began.

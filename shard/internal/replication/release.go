@@ -22,7 +22,8 @@ func (s *Shard) IsReleased() bool { return s.IsEmpty() || isDiscard(s.advice) }
 
 func isDiscard(advice message.Advice) bool { return advice&^message.Unavailable == message.Discard }
 
-// forgetAdvice makes a new report due, and the answer to any earlier one obsolete.
+// forgetAdvice makes a new report due, and the answer to any earlier one obsolete. It is called when the term, the layout or the
+// copy is replaced. The changes for which local callers wait may then never arrive, so it also has those callers ask again.
 func (s *Shard) forgetAdvice() {
 	s.advice = message.AskAgain
 	s.edition++

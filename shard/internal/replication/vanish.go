@@ -62,8 +62,11 @@ type gap struct {
 	recent message.Recent
 }
 
-// findGap looks at all live copies. One that lacks nothing is enough, since the others may just not have heard that the shard has
-// been placed. But if an earlier primary has gone on in spite of a gap, that stays until one of the vanished members is back.
+// findGap asks of each live copy which members may have writes that it lacks, and combines the answers:
+//
+//  1. If an earlier primary has gone on in spite of a gap, its answer counts, so that the doubt lasts until a vanished member is back.
+//  2. Otherwise one copy without a gap proves that there is none, since the claim joins that copy.
+//  3. Otherwise any of the gaps will do. Once a member of that gap is back, the join has all that one copy has lacked.
 func (c *Claim) findGap() gap {
 	s := c.shard
 	var gaps []gap
@@ -103,10 +106,11 @@ func (r *Round) vanished(recent message.Recent, survivor *place.Status) holders.
 		return nil
 	}
 	// A commit also needs a second zone if the shard has one, so the holders of one zone hide no write from a home in another.
+	// That does not hold while that home waits for a snapshot.
 	zone := absent[0].Zone
 	areInOneZone := !slices.ContainsFunc(absent, func(h holders.Holder) bool { return h.Zone != zone })
 	isHomeInOtherZone := survivor.Zone != zone && slices.Contains(recent.Holders, survivor.Holder())
-	if areInOneZone && isHomeInOtherZone {
+	if areInOneZone && isHomeInOtherZone && !recent.NeedsSnapshot {
 		return nil
 	}
 	return absent
