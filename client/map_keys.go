@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"math"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -30,12 +31,18 @@ type Map struct {
 // Map returns the calls for the map with a name. It does not contact the agent.
 func (c *Client) Map(name string) Map { return Map{c, api.MapsPath + segment(name)} }
 
+// Forever is the TTL of a map's value that never expires, even if the map has a TTL.
+const Forever time.Duration = math.MaxInt64
+
 // MapTerms are the conditions of a write to a map. If they do not hold, the reason of the error is [api.ReasonPrecondition].
 // They make no lock, because both sides of a partition can accept a write.
 type MapTerms struct {
-	TTL      time.Duration // of the new value; 0 means that of the map
-	IfMatch  string        // the ETag that the key must still have, or "*" for any
-	IfAbsent bool          // the key must not exist
+	// TTL is that of the new value. It may be [Forever], and 0 means that of the map. If both are 0, a write with IfMatch
+	// keeps the key's expiry, and any other removes it.
+	TTL time.Duration
+
+	IfMatch  string // the ETag that the key must still have, or "*" for any
+	IfAbsent bool   // the key must not exist
 }
 
 func (m Map) keyPath(key string, q url.Values) string {
@@ -71,7 +78,11 @@ func (m Map) Values(ctx context.Context, key string) ([]api.MapEntry, error) {
 // Put sets the value of a key, and returns its new ETag. The reason of the error is [api.ReasonMapFull] if there is no room.
 func (m Map) Put(ctx context.Context, key string, value []byte, terms MapTerms) (etag string, _ error) {
 	q := make(url.Values)
-	if terms.TTL != 0 {
+	switch terms.TTL {
+	case 0:
+	case Forever:
+		q.Set("ttl", "never")
+	default:
 		q.Set("ttl", terms.TTL.String())
 	}
 	resp, err := m.c.on(terms).send(ctx, http.MethodPut, m.keyPath(key, q), rawBody(value))

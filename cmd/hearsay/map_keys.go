@@ -111,7 +111,7 @@ func unanswered(err error) error {
 
 type mapPutCmd struct {
 	connection
-	TTL *time.Duration `name:"ttl" placeholder:"TIME" help:"Time after which the value expires (default: the TTL of the map, if it has one)."`
+	TTL *time.Duration `name:"ttl" type:"ttl" placeholder:"TIME" help:"Time after which the value expires, or never (default: the TTL of the map; if it has none, --if-match keeps the key's expiry)."`
 	ifMatch
 	IfAbsent bool   `xor:"condition" help:"Fail if the key exists."`
 	File     string `placeholder:"FILE" help:"Read the value from a file."`

@@ -45,7 +45,7 @@ func (s *Server) mapKeyEndpoints() []endpoint {
 	h := &hearsayMapKeys{s.backend, newTurns("listings and backups of maps", listingsMax), newTurns("writes of large values", largeWritesMax)}
 	return []endpoint{
 		{"GET", mapKeyPath, s.onMap(h.get), mapRead, ownState, "The value of a key of a map, with its ETag; with wait, as soon as If-None-Match no longer names that", "wait all", nil, nil},
-		{"PUT", mapKeyPath, s.onMap(h.put), mapWrite, ownState, "Set a key of a map to the body, if If-Match and If-None-Match hold", "ttl", anyBytes, struct{}{}},
+		{"PUT", mapKeyPath, s.onMap(h.put), mapWrite, ownState, "Set a key of a map to the body, if If-Match and If-None-Match hold; ttl=never removes its expiry", "ttl", anyBytes, struct{}{}},
 		{"DELETE", mapKeyPath, s.onMap(h.delete), mapWrite, ownState, "Delete a key of a map, if If-Match and If-None-Match hold", "", nil, struct{}{}},
 		{"GET", mapKeysPath, s.onMap(h.list), mapRead, ownState, "The keys and values of a map as JSON lines, of which the last says whether they are complete", "prefix keys-only", nil, nil},
 		{"GET", mapBackupPath, s.onMap(h.backup), mapRead, ownState, "A backup of a map, in the format of package shard", "", nil, nil},
@@ -310,9 +310,12 @@ func mapTTLOf(q url.Values) (time.Duration, error) {
 	if !q.Has("ttl") {
 		return 0, nil
 	}
+	if q.Get("ttl") == "never" {
+		return shard.Forever, nil
+	}
 	ttl, err := duration.Parse(q.Get("ttl"))
 	if err != nil || ttl <= 0 {
-		return 0, badRequest("ttl: want a duration above 0, such as 30s")
+		return 0, badRequest("ttl: want a duration above 0, such as 30s, or never")
 	}
 	return ttl, nil
 }
