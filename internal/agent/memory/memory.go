@@ -3,23 +3,27 @@
 // The soft limit of the Go runtime is the one figure that counts. It comes from GOMEMLIMIT, from a program that embeds
 // the agent, or from [FollowCgroup]. The garbage collector obeys it, and caches ask [CacheSize].
 //
-// No limit bounds the stored data. A restore holds the backup beside the store, and a start after a crash reads the log
+// The keys of sharded maps lie outside Go's heap, so [FollowCgroup] takes their memory off the soft limit.
+//
+// No limit bounds the other stored data. A restore holds the backup beside the store, and a start after a crash reads the log
 // of changes beside the snapshot, so each can need twice the size of the store.
 package memory
 
 import (
 	"io/fs"
 	"log/slog"
-	"math"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
 	"time"
+
+	"github.com/hearsay-gossip/hearsay/internal/base/memlimit"
+	"github.com/hearsay-gossip/hearsay/internal/base/offheap"
 )
 
 // Unlimited is the limit of a process that has none.
-const Unlimited int64 = math.MaxInt64
+const Unlimited = memlimit.None
 
 const (
 	// ample is the soft limit from which caches have their full sizes. The largest then takes an eighth.
@@ -52,17 +56,16 @@ func ExhaustedLimit() int64 { return exhausted.Load() }
 // FollowCgroup sets the soft limit by that of the process's cgroup, now and after each garbage collection until the
 // process ends. root is the root of the file system. It returns the present limit of the cgroup in bytes.
 func FollowCgroup(root fs.FS, log *slog.Logger) int64 {
-	return follower{root: root, log: log, setsSoftLimit: true}.start()
+	return follower{cgroup: memlimit.FindCgroup(root), log: log, setsSoftLimit: true}.start()
 }
 
 // WatchCgroup is like [FollowCgroup] for a process whose operator has chosen the soft limit. It only detects that memory is short.
 func WatchCgroup(root fs.FS, log *slog.Logger) {
-	follower{root: root, log: log}.start()
+	follower{cgroup: memlimit.FindCgroup(root), log: log}.start()
 }
 
 type follower struct {
-	root   fs.FS
-	files  []string
+	cgroup memlimit.Cgroup
 	log    *slog.Logger
 	warned time.Time
 	limit  int64     // of the cgroup
@@ -73,22 +76,22 @@ type follower struct {
 }
 
 func (f follower) start() (limit int64) {
-	f.files = limitFiles(f.root)
-	f.limit, f.read = lowestLimit(f.root, f.files), time.Now()
+	f.limit, f.read = f.cgroup.Limit(), time.Now()
 	f.adjust()
 	return f.limit
 }
 
 func (f follower) adjust() {
 	if time.Since(f.read) >= rereadAfter {
-		f.limit, f.read = lowestLimit(f.root, f.files), time.Now()
+		f.limit, f.read = f.cgroup.Limit(), time.Now()
 	}
 	live, overhead := usage()
-	soft := softLimit(f.limit, live, overhead)
+	maps := offheap.Bytes()
+	soft := softLimit(f.limit, maps, live, overhead)
 	if f.recheck != nil {
 		f.recheck.Stop()
 	}
-	if soft > softLimit(f.limit, 0, 0) {
+	if f.limit != Unlimited && soft+maps > softLimit(f.limit, 0, 0, 0) {
 		exhausted.Store(f.limit)
 		// An idle process collects only every two minutes, and would report a brief peak for that long.
 		f.recheck = time.AfterFunc(rereadAfter, runtime.GC)
@@ -97,21 +100,21 @@ func (f follower) adjust() {
 	}
 	if IsShort() && time.Since(f.warned) >= warnEvery {
 		f.warned = time.Now()
-		f.log.Warn("memory is nearly used up: raise the limit of the cgroup", "limit", f.limit, "used", live+overhead)
+		f.log.Warn("memory is nearly used up: raise the limit of the cgroup", "limit", f.limit, "used", maps+live+overhead)
 	}
 	if f.setsSoftLimit {
-		debug.SetMemoryLimit(soft)
+		memlimit.SetDerived(soft)
 	}
 	runtime.AddCleanup(new(*byte), follower.adjust, f) // nothing refers to the object, so the next collection frees it
 }
 
 // softLimit returns the limit for the runtime. It gives way to data that does not fit: collections without a pause
 // would free nothing, and would slow down an agent that can live on its reserve or with swap.
-func softLimit(cgroup, live, overhead int64) int64 {
+func softLimit(cgroup, maps, live, overhead int64) int64 {
 	if cgroup == Unlimited {
 		return Unlimited
 	}
-	return max(cgroup-cgroup/10-reserve, overhead+live+live/10+garbageMin)
+	return max(cgroup-cgroup/10-reserve-maps, overhead+live+live/10+garbageMin)
 }
 
 // usage returns the live heap, and what the runtime needs beside its objects, such as stacks.

@@ -9,55 +9,17 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/hearsay-gossip/hearsay/internal/base/offheap"
 )
-
-const (
-	mountV2 = "42 36 0:38 / /cg rw shared:9 - cgroup2 cgroup2 rw\n"
-	mountV1 = "37 36 0:33 / /cpu rw - cgroup cgroup rw,cpu\n40 36 0:36 /docker/1f /mem rw - cgroup cgroup rw,memory\n"
-)
-
-// host returns a file system. files are pairs of name=text, separated by commas.
-func host(groups, mounts, files string) fstest.MapFS {
-	root := fstest.MapFS{"proc/self/cgroup": {Data: []byte(groups)}, "proc/self/mountinfo": {Data: []byte(mounts)}}
-	for file := range strings.SplitSeq(files, ",") {
-		name, text, _ := strings.Cut(file, "=")
-		root[name] = &fstest.MapFile{Data: []byte(text + "\n")}
-	}
-	return root
-}
-
-func TestTheLowestLimitAboveTheProcessCounts(t *testing.T) {
-	for name, c := range map[string]struct {
-		root fstest.MapFS
-		want int64
-	}{
-		"no cgroups":            {nil, Unlimited},
-		"a container":           {host("0::/", mountV2, "cg/memory.max=100,cg/memory.high=max"), 100},
-		"a slice":               {host("0::/a/b", mountV2, "cg/a/memory.max=50,cg/a/b/memory.max=100,cg/c/memory.max=1"), 50},
-		"MemoryHigh":            {host("0::/a:b", mountV2, "cg/a:b/memory.max=100,cg/a:b/memory.high=80"), 80},
-		"no limit":              {host("0::/", mountV2, "cg/memory.max=max"), Unlimited},
-		"outside the namespace": {host("0::/../a", mountV2, "cg/memory.max=100"), Unlimited},
-		"a space":               {host("0::/", `1 1 0:1 / /c\040g rw - cgroup2 none rw`, "c g/memory.max=100"), 100},
-		"both versions":         {host("5:cpu:/\n4:memory:/docker/1f\n0::/", mountV1+mountV2, "mem/memory.limit_in_bytes=100"), 100},
-		"no limit in version 1": {host("4:memory:/docker/1f", mountV1, "mem/memory.limit_in_bytes=9223372036854771712"), Unlimited},
-		"an invisible parent":   {host("4:memory:/docker/1f", mountV1, "mem/memory.limit_in_bytes=100,mem/memory.stat=cache 1\nhierarchical_memory_limit 70\nrss 2"), 70},
-		"no limit in a parent":  {host("4:memory:/docker/1f", mountV1, "mem/memory.stat=hierarchical_memory_limit 9223372036854771712"), Unlimited},
-		"another container":     {host("4:memory:/docker/1f2", mountV1, "mem/memory.limit_in_bytes=100"), Unlimited},
-		"nonsense":              {host("0\n0::/", "1 - cgroup2\n"+mountV2, "cg/memory.max=-1,cg/memory.high="), Unlimited},
-	} {
-		if got := lowestLimit(c.root, limitFiles(c.root)); got != c.want {
-			t.Errorf("%s: the limit is %d, want %d", name, got, c.want)
-		}
-	}
-}
 
 func TestTheSoftLimitLeavesAReserveUnlessTheDataNeedsIt(t *testing.T) {
-	for _, c := range []struct{ cgroup, live, want int64 }{{100, 40, 78}, {100, 80, 95}, {10, 0, 7}} {
-		if got := softLimit(c.cgroup<<20, c.live<<20, 5<<20); got != c.want<<20 {
+	for _, c := range []struct{ cgroup, maps, live, want int64 }{{100, 0, 40, 78}, {100, 0, 80, 95}, {10, 0, 0, 7}, {100, 50, 10, 28}, {100, 90, 10, 18}} {
+		if got := softLimit(c.cgroup<<20, c.maps<<20, c.live<<20, 5<<20); got != c.want<<20 {
 			t.Errorf("%+v MiB: got %d bytes", c, got)
 		}
 	}
-	if got := softLimit(Unlimited, 1, 1); got != Unlimited {
+	if got := softLimit(Unlimited, 1, 1, 1); got != Unlimited {
 		t.Errorf("without a limit: got %d bytes", got)
 	}
 }
@@ -73,7 +35,11 @@ func TestTheRuntimeFollowsTheCgroupAndTheHeap(t *testing.T) {
 		return
 	}
 	const soft = 78 << 20
-	FollowCgroup(host("0::/", mountV2, "cg/memory.max=104857600"), slog.Default())
+	FollowCgroup(fstest.MapFS{
+		"proc/self/cgroup":    {Data: []byte("0::/")},
+		"proc/self/mountinfo": {Data: []byte("42 36 0:38 / /cg rw - cgroup2 cgroup2 rw")},
+		"cg/memory.max":       {Data: []byte("104857600")},
+	}, slog.Default())
 	if got := CacheSize(64 << 20); got != soft/8 {
 		t.Errorf("a cache may take %d bytes", got)
 	}
@@ -83,6 +49,17 @@ func TestTheRuntimeFollowsTheCgroupAndTheHeap(t *testing.T) {
 	}
 	runtime.KeepAlive(data)
 	for debug.SetMemoryLimit(-1) != soft || IsShort() {
+		runtime.GC()
+	}
+
+	var maps offheap.Buffer
+	defer maps.Free()
+	maps.Resize(30 << 20)
+	for debug.SetMemoryLimit(-1) != soft-offheap.Bytes() {
+		runtime.GC()
+	}
+	maps.Resize(soft)
+	for !IsShort() {
 		runtime.GC()
 	}
 }

@@ -1,4 +1,4 @@
-package memory
+package memlimit
 
 import (
 	"io/fs"
@@ -29,8 +29,15 @@ var hierarchies = []hierarchy{
 // limitMax is above all real limits. Version 1 shows the largest multiple of a page where there is none.
 const limitMax = 1 << 60
 
-// limitFiles returns the files that may have a memory limit: those of this process's cgroup, and of its visible ancestors.
-func limitFiles(root fs.FS) (files []string) {
+// Cgroup is the control group of this process.
+type Cgroup struct {
+	root  fs.FS
+	files []string // that may have a memory limit: those of the group, and of its visible ancestors
+}
+
+// FindCgroup returns the group of this process. root is the root of the file system.
+func FindCgroup(root fs.FS) Cgroup {
+	var files []string
 	groups, mounts := read(root, "/proc/self/cgroup"), read(root, "/proc/self/mountinfo")
 	for _, h := range hierarchies {
 		for _, dir := range h.directories(groups, mounts) {
@@ -39,13 +46,14 @@ func limitFiles(root fs.FS) (files []string) {
 			}
 		}
 	}
-	return files
+	return Cgroup{root, files}
 }
 
-func lowestLimit(root fs.FS, files []string) int64 {
-	lowest := Unlimited
-	for _, name := range files {
-		text := read(root, name)
+// Limit reads the lowest limit of the group and its ancestors, in bytes. It can change while the process runs.
+func (c Cgroup) Limit() int64 {
+	lowest := None
+	for _, name := range c.files {
+		text := read(c.root, name)
 		if path.Base(name) == statistics {
 			_, text, _ = strings.Cut(text, "hierarchical_memory_limit ")
 			text, _, _ = strings.Cut(text, "\n")
