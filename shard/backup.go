@@ -20,7 +20,7 @@ const restoresAtOnce = 256
 func (m *Map[V]) Backup(ctx context.Context, w io.Writer) error {
 	file := backup.NewWriter(w)
 	var errWrite error
-	err := m.calls.All(ctx, "", func(e message.Entry) bool {
+	err := m.calls.List(ctx, "", "", func(e message.Entry) bool {
 		errWrite = file.Add(e)
 		return errWrite == nil
 	})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/base/offheap"
 	"github.com/hearsay-gossip/hearsay/internal/lab/heap"
 	"github.com/hearsay-gossip/hearsay/seal"
 	"github.com/hearsay-gossip/hearsay/shard"
@@ -167,11 +168,11 @@ func BenchmarkLargeValues(b *testing.B) {
 	}
 }
 
-// BenchmarkMemory reports the heap for one copy of a key, and what Stats counts for it.
+// BenchmarkMemory reports the memory for one copy of a key, and what Stats counts for it.
 func BenchmarkMemory(b *testing.B) {
 	const keys = 100_000
 	maps := benchMaps(b, shard.Options[string]{})
-	before := heapInUse()
+	before := memoryInUse()
 	for b.Loop() {
 		fillMaps(b, maps, keys)
 	}
@@ -180,8 +181,12 @@ func BenchmarkMemory(b *testing.B) {
 			runtime.Gosched()
 		}
 	}
-	b.ReportMetric((heapInUse()-before)/(3*keys), "heap-B/copy")
+	b.ReportMetric((memoryInUse()-before)/(3*keys), "B/copy")
 	b.ReportMetric(float64(maps[0].Stats().Bytes)/keys, "counted-B/copy")
 }
 
-func heapInUse() float64 { return float64(heap.Held()) }
+func memoryInUse() float64 {
+	held := int64(heap.Held())
+	offheap.Trim()
+	return float64(held + offheap.Bytes())
+}

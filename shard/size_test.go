@@ -205,7 +205,7 @@ func TestShutdownOwesNoInternalReply(t *testing.T) {
 	})
 }
 
-func TestCountedMemoryIsWithinATenthOfTheHeap(t *testing.T) {
+func TestCountedMemoryIsWithinATenthOfWhatIsInUse(t *testing.T) {
 	testsize.Large(t)
 	for _, c := range []struct {
 		keys, size int
@@ -215,10 +215,10 @@ func TestCountedMemoryIsWithinATenthOfTheHeap(t *testing.T) {
 			f := newFleet(t, hearsaytest.Options{Nodes: 1}, func(int) shard.Options[string] { return shard.Options[string]{Merge: union, TTL: c.ttl} })
 			f.settle()
 			f.fill(2000, "") // so that all shards have their client sessions
-			before := heapInUse() - float64(f.at(0).Stats().Bytes)
+			before := memoryInUse() - float64(f.at(0).Stats().Bytes)
 			f.fill(c.keys, strings.Repeat("v", c.size))
-			if ratio := (heapInUse() - before) / float64(f.at(0).Stats().Bytes); ratio < 0.9 || ratio > 1.1 {
-				t.Errorf("%+v: the heap is %.2f times what is counted", c, ratio)
+			if ratio := (memoryInUse() - before) / float64(f.at(0).Stats().Bytes); ratio < 0.9 || ratio > 1.1 {
+				t.Errorf("%+v: the memory is %.2f times what is counted", c, ratio)
 			}
 		})
 	}

@@ -505,15 +505,15 @@ func (s *story) listIdle(i, way int) {
 }
 
 func (s *story) list(ctx context.Context, m *shard.Map[string], prefix string) (map[string]string, error) {
-	listed := map[string]string{}
+	listed, last := map[string]string{}, ""
 	for e, err := range m.All(ctx, prefix) {
 		if err != nil {
 			return nil, err
 		}
-		if _, twice := listed[e.Key]; twice {
-			s.t.Errorf("All yields %s twice", e.Key)
+		if e.Key <= last {
+			s.t.Errorf("All yields %s after %s", e.Key, last)
 		}
-		listed[e.Key] = e.Value
+		listed[e.Key], last = e.Value, e.Key
 	}
 	return listed, nil
 }

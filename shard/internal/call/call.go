@@ -170,13 +170,19 @@ func (c *Caller) try(ctx context.Context, q *message.Request) (r message.Respons
 	if r.Forgets {
 		maps.DeleteFunc(s.seen, func(writer, n uint64) bool { return q.Seen[writer] == n })
 	}
-	if !s.seen.Has(r.Dot) {
-		if s.seen == nil {
-			s.seen = replica.Vector{}
-		}
-		s.seen[r.Dot.Writer] = r.Dot.N
-	}
+	s.see(r.Dot)
 	return r, uncertain, err
+}
+
+// see notes that a response has rested on a change. The caller holds mu.
+func (s *shard) see(d replica.Dot) {
+	if s.seen.Has(d) {
+		return
+	}
+	if s.seen == nil {
+		s.seen = replica.Vector{}
+	}
+	s.seen[d.Writer] = d.N
 }
 
 func (c *Caller) endWrite() {
@@ -227,6 +233,9 @@ func (c *Caller) retry(ctx context.Context, q *message.Request) (_ message.Respo
 		}
 		if q.Op == message.Run {
 			q.Patience = patienceOf(ctx)
+		}
+		if q.Op.Spans() && !c.aim(view, q) {
+			return message.Response{}, uncertain, errRegroup
 		}
 		owner = view.Peers[view.Owner(q.Shard)]
 		r, unanswered := c.attempt(ctx, owner, q, message.CallTimeout-waited, pause > 0)

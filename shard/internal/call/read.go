@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"runtime/debug"
 	"strconv"
-	"strings"
 	"sync"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -15,12 +14,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
-const (
-	// readsAtOnce is how many calls GetAll and Len have in flight. It lets all shards be asked in one round trip.
-	readsAtOnce = 512
-	// listsAtOnce is how many shards All reads ahead. Each holds one page in memory.
-	listsAtOnce = 16
-)
+// readsAtOnce is how many calls GetAll and Len have in flight. It lets all shards be asked in one round trip.
+const readsAtOnce = 512
 
 // Guard runs a function of the program, and turns a panic into an error. It is for functions that may run at another member
 // than their caller's, so that the result does not depend on where they run.
@@ -136,54 +131,4 @@ func (c *Caller) Len(ctx context.Context) (n int, _ error) {
 		return 0, err
 	}
 	return n, nil
-}
-
-// All calls yield with the entries whose keys have a prefix, until that returns false.
-//
-// The pages of a shard cover disjoint ranges of keys, whichever owners answer them, so a key that exists throughout is in exactly one.
-func (c *Caller) All(ctx context.Context, prefix string, yield func(message.Entry) bool) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	pages := make(chan string)
-	var errList error
-	go func() {
-		defer close(pages)
-		errList = pace.Each(ctx, len(c.shards), listsAtOnce, func(ctx context.Context, shard int) error {
-			return c.list(ctx, shard, prefix, pages)
-		})
-	}()
-	for page := range pages {
-		for in := (field.Reader[string]{Rest: page}); in.More(); {
-			key, record := strings.Clone(in.Text()), replica.Record(strings.Clone(in.Text())) // the program may keep them
-			if in.Err != nil {
-				return in.Err
-			}
-			e, err := c.resolve(key, record)
-			if err != nil || !yield(e) {
-				return err
-			}
-		}
-	}
-	return errList
-}
-
-// list reads the pages of a shard. The Version of a response is empty after the last, and otherwise the start of the next.
-func (c *Caller) list(ctx context.Context, shard int, prefix string, pages chan<- string) error {
-	if len(prefix) > message.KeyMax {
-		return nil
-	}
-	for from := ""; ; {
-		r, err := c.do(ctx, &message.Request{Op: message.List, Shard: shard, Name: prefix, Version: from})
-		if err != nil {
-			return err
-		}
-		select {
-		case pages <- r.Value:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		if from = r.Version; from == "" {
-			return nil
-		}
-	}
 }

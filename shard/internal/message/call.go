@@ -80,11 +80,15 @@ const (
 	Check    // a swap that writes nothing
 	Run      // runs the operation Name with the argument Value
 	Watch    // a read that waits until the key has another version; the Session names the watch
-	List     // the next items of a shard whose keys begin with Name; Version is the last key of the page before
+	List     // the next items of a shard whose keys begin with Name; Version is the key at which they start
 	Count    // the number of keys in a shard
 	Fill     // the result of a load that the owner has left to the caller
+	Scan     // a List of several shards, in the order of the keys; Token is the size of the page
 	ops
 )
+
+// Spans reports whether a request of this kind is for several shards of one owner; see [Request.Targets]. Release 0.12 knows none of them.
+func (op Op) Spans() bool { return op == Scan }
 
 // Writes reports whether a call of this kind may change its shard, and so needs a client session.
 func (op Op) Writes() bool { return (Put <= op && op <= Withdraw) || op == Run }
@@ -121,17 +125,27 @@ type Request struct {
 	Seen replica.Vector
 	// Patience is how much longer the caller of an operation waits. It is 0 if there is no deadline.
 	Patience time.Duration
+	// Targets are the shards of a request that spans several. Shard is the first of them.
+	Targets []Target
+}
+
+// Target is one shard of a request that spans several.
+type Target struct {
+	Shard    int
+	Promised Term // like that of a request
 }
 
 // Keep returns a copy of a request that stays valid.
 func (q *Request) Keep() *Request {
 	kept := *q
-	kept.Value = slices.Clone(q.Value)
+	kept.Value, kept.Targets = slices.Clone(q.Value), slices.Clone(q.Targets)
 	return &kept
 }
 
 // Size is about the length of the encoded request.
-func (q *Request) Size() int { return len(q.Key) + len(q.Version) + len(q.Value) + len(q.Name) + 64 }
+func (q *Request) Size() int {
+	return len(q.Key) + len(q.Version) + len(q.Value) + len(q.Name) + 20*len(q.Targets) + 64
+}
 
 // AppendTo encodes a request.
 func (q *Request) AppendTo(b []byte) []byte {
@@ -142,6 +156,12 @@ func (q *Request) AppendTo(b []byte) []byte {
 	b = field.AppendNumbers(b, uint64(q.Patience), uint64(len(q.Seen)))
 	for writer, n := range q.Seen {
 		b = field.AppendNumbers(field.AppendID(b, writer), n)
+	}
+	if q.Op.Spans() {
+		b = field.AppendNumbers(b, uint64(len(q.Targets)))
+		for _, t := range q.Targets {
+			b = field.AppendNumbers(field.AppendID(b, t.Promised.Run), t.Promised.N, uint64(t.Shard))
+		}
 	}
 	return b
 }
@@ -161,6 +181,11 @@ func ReadRequest(in *field.Bytes) Request {
 		}
 		writer := in.ID()
 		q.Seen[writer] = in.Number()
+	}
+	if q.Op.Spans() {
+		for n := in.Number(); n > 0 && in.Err == nil; n-- {
+			q.Targets = append(q.Targets, Target{Promised: Term{Run: in.ID(), N: in.Number()}, Shard: in.Index()})
+		}
 	}
 	return q
 }
@@ -198,6 +223,8 @@ type Response struct {
 	Awaits bool
 	// Forgets is set if the owner lacks the state that the caller has seen, and whoever had it is given up.
 	Forgets bool
+	// Dots has the Dot for each target of a request that spans several shards, as an ID and a number.
+	Dots string
 }
 
 // Reply takes the response to a request, once. It must not block, since it may be called under the lock of a shard.
@@ -206,7 +233,12 @@ type Reply func(Response)
 // AppendTo encodes a response.
 func (r *Response) AppendTo(b []byte) []byte {
 	b = field.AppendText(field.AppendText(field.AppendNumbers(b, uint64(r.Status)), r.Version), r.Value)
-	return field.AppendNumbers(field.AppendID(b, r.Dot.Writer), r.Dot.N, r.Expires, bit(r.Awaits)|bit(r.Forgets)<<1)
+	hasDots := r.Dots != ""
+	b = field.AppendNumbers(field.AppendID(b, r.Dot.Writer), r.Dot.N, r.Expires, bit(r.Awaits)|bit(r.Forgets)<<1|bit(hasDots)<<2)
+	if hasDots {
+		b = field.AppendText(b, r.Dots)
+	}
+	return b
 }
 
 func bit(is bool) uint64 {
@@ -222,5 +254,8 @@ func ReadResponse(in *field.Bytes) Response {
 	r.Dot, r.Expires = replica.Dot{Writer: in.ID(), N: in.Number()}, in.Number()
 	flags := in.Number()
 	r.Awaits, r.Forgets = flags&1 != 0, flags&2 != 0
+	if hasDots := flags&4 != 0; hasDots {
+		r.Dots = string(in.Text())
+	}
 	return r
 }

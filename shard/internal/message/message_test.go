@@ -29,6 +29,10 @@ func TestEncodingsAreStable(t *testing.T) {
 	check(t, q, (*Request).AppendTo, ReadRequest, request+"0901030406"+"016e"+"07"+"01"+one+"02")
 	check(t, r, (*Response).AppendTo, ReadResponse, "05"+"0174"+"0176"+one+"020402")
 	check(t, b, (*Batch).AppendTo, ReadBatch, "03"+five+"080901"+change+"0172")
+	scan := Request{Op: Scan, Value: []byte{}, Shard: 9, Token: 4, Targets: []Target{{9, Term{8, 5}}}}
+	const zero = "0000000000000000"
+	check(t, scan, (*Request).AppendTo, ReadRequest, zero+"000c"+"000000"+zero+"00"+"0900000400"+"00"+"0000"+"01"+five+"0809")
+	check(t, Response{Dots: "d"}, (*Response).AppendTo, ReadResponse, "000000"+zero+"000004"+"0164")
 	if LoadIt != 14 {
 		t.Errorf("the last status has the number %d", LoadIt)
 	}

@@ -36,8 +36,11 @@ const (
 	Failed         // nobody should wait for it
 )
 
-// Protocol is the version of the messages between members.
+// Protocol is the version of the messages between members. Release 0.12 has version 1.
 const Protocol = 2
+
+// TakesSpans reports whether a member understands requests for several shards.
+func (c Status) TakesSpans() bool { return c.Protocol >= 2 }
 
 // Status is the member status: what a member says about its run, which lasts from Open to Close. It travels as JSON.
 type Status struct {

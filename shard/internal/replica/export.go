@@ -43,14 +43,18 @@ const textMax = 16 << 20
 
 // Export returns the stream of a copy, which must not change while that is read.
 func (r *Replica) Export(q Query) io.Reader {
-	e := &exporter{}
+	e, items := &exporter{from: r}, r.Len()
+	e.next, e.hasNext = r.Seek("")
 	isDelta := len(q.Since) > 0 && r.Seen.Includes(q.Since)
-	isNew := func(v Version) bool { return !q.Since.Has(v.Dot) }
-	for item := range r.Items {
-		if !isDelta || slices.ContainsFunc(item.Record().Versions(), isNew) {
-			e.items = append(e.items, item)
+	if isDelta {
+		e.since, items = q.Since, 0
+		for item := range r.Items {
+			if e.includes(item) {
+				items++
+			}
 		}
 	}
+	e.hasNext = e.hasNext && items > 0
 	b := []byte{kindWhole}
 	if isDelta {
 		b = field.AppendID([]byte{kindDelta}, r.sum())
@@ -58,7 +62,7 @@ func (r *Replica) Export(q Query) io.Reader {
 			b = r.appendDots(b)
 		}
 	}
-	b = field.AppendNumbers(b, uint64(len(r.Seen)), uint64(len(r.dedups)), uint64(len(e.items)))
+	b = field.AppendNumbers(b, uint64(len(r.Seen)), uint64(len(r.dedups)), uint64(items))
 	for writer, n := range r.Seen {
 		b = field.AppendNumbers(field.AppendID(b, writer), n)
 	}
@@ -101,17 +105,37 @@ func (r *Replica) appendDots(b []byte) []byte {
 }
 
 type exporter struct {
-	rest  string
-	items []Item
+	from    *Replica
+	since   Vector // nil for a whole copy
+	rest    string // of the head or of an item
+	next    string // the key after that item
+	hasNext bool
+}
+
+// includes reports whether an item belongs in the stream.
+func (e *exporter) includes(item Item) bool {
+	if e.since == nil {
+		return true
+	}
+	for v := range item.Record().All {
+		if !e.since.Has(v.Dot) {
+			return true
+		}
+	}
+	return false
 }
 
 func (e *exporter) Read(b []byte) (n int, _ error) {
 	for n < len(b) {
 		if e.rest == "" {
-			if len(e.items) == 0 {
+			if !e.hasNext {
 				return n, io.EOF
 			}
-			e.rest, e.items = string(e.items[0]), e.items[1:]
+			var item Item
+			item, e.next, e.hasNext = e.from.Step(e.next)
+			if e.includes(item) {
+				e.rest = string(item)
+			}
 		}
 		copied := copy(b[n:], e.rest)
 		n, e.rest = n+copied, e.rest[copied:]
@@ -153,6 +177,9 @@ func Import(from io.Reader, q Query, base *Replica) (*Replica, error) {
 	}
 	switch {
 	case in.err != nil:
+		if !isDelta {
+			r.Free()
+		}
 		return nil, in.err
 	case isDelta && r.sum() != sum:
 		return nil, ErrDiffers
@@ -239,6 +266,9 @@ func Fetch(own *Replica, ask func(q Query, read func(io.Reader) error) error) (t
 		if !errors.Is(err, ErrDiffers) {
 			break
 		}
+	}
+	if theirs != own {
+		own.Free()
 	}
 	return theirs, err
 }

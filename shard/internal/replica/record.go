@@ -130,7 +130,7 @@ func (r Record) without(drops func(Version) bool) Record {
 }
 
 // Item is a key and its record, each after its length, as they are in messages and files. It takes one allocation, which the
-// copy, the backlogs and the disk's queue share.
+// backlogs and the disk's queue share.
 type Item string
 
 // ItemOf returns the item of a key. With an empty record, it stands for a deletion.

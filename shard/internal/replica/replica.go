@@ -4,7 +4,8 @@
 // has seen. Joining two copies keeps a value unless the other copy has seen its dot and no longer has it. Copies with equal
 // vectors are equal.
 //
-// The package has no locks, clocks or I/O of its own.
+// The package has no locks, clocks or I/O of its own. A copy keeps its items outside Go's heap, and returns only copies of them. Whoever
+// is done with a copy should call [Replica.Free], since its memory otherwise waits for a garbage collection.
 //
 // Source: Bieniusa et al., An optimized conflict-free replicated set, 2012.
 package replica
@@ -74,9 +75,17 @@ type Replica struct {
 // New returns a copy that has seen nothing.
 func New() *Replica { return &Replica{Seen: Vector{}, dedups: map[uint64]Dedup{}} }
 
-// Clone returns a copy that shares only the items, which never change.
+// Clone returns an independent copy. The two share the memory of the items that neither changes.
 func (r *Replica) Clone() *Replica {
 	return &Replica{maps.Clone(r.Seen), r.table.clone(), maps.Clone(r.dedups), r.resultBytes}
+}
+
+// Free gives back the memory of a copy, which may be nil. The copy is then like a new one.
+func (r *Replica) Free() {
+	if r != nil {
+		r.table.free()
+		r.SetHead(New())
+	}
 }
 
 // Head returns a copy without the items.
@@ -90,22 +99,48 @@ func (r *Replica) SetHead(head *Replica) {
 }
 
 // Len returns the number of keys, including expired ones that have not been deleted yet.
-func (r *Replica) Len() int { return len(r.table.entries) }
+func (r *Replica) Len() int { return r.table.order.keys }
 
 // Bytes returns the memory that the keys, their values and the results of operations take.
 func (r *Replica) Bytes() int64 { return r.table.bytes() + r.resultBytes }
 
 // Get returns the record of a key.
 func (r *Replica) Get(key string) Record {
-	if e := r.table.find(key); e != nil {
-		return e.item.Record()
+	at, found := r.table.find(key)
+	if !found {
+		return ""
 	}
-	return ""
+	return r.table.cells.record(r.table.order.cell(at))
 }
 
-// Items yields all items, in no particular order. The loop may replace or remove the item that it has got.
+// Seek returns the first key that is not before a given one, in the order of their bytes.
+func (r *Replica) Seek(from string) (key string, found bool) {
+	return r.table.keyFrom(r.table.search(from))
+}
+
+// Step returns the item of a key, or "" if that is missing, and the key that follows it. With [Replica.Seek], it lets a reader go
+// through a copy that changes between the steps. The reader gets each key that exists throughout, once and in order.
+func (r *Replica) Step(key string) (item Item, next string, hasNext bool) {
+	t := &r.table
+	at, found := t.find(key)
+	if found {
+		item = t.cells.item(t.order.cell(at))
+		at.slot++
+	} else {
+		at = t.search(key)
+	}
+	next, hasNext = t.keyFrom(at)
+	return item, next, hasNext
+}
+
+// Items yields all items, in the order of their keys. The loop may change the copy.
 func (r *Replica) Items(yield func(Item) bool) {
-	for i := r.Len() - 1; i >= 0 && yield(r.table.entries[i].item); i-- {
+	for key, hasKey := r.Seek(""); hasKey; {
+		var item Item
+		item, key, hasKey = r.Step(key)
+		if item != "" && !yield(item) {
+			return
+		}
 	}
 }
 
@@ -123,23 +158,31 @@ func (r *Replica) Set(item Item) { r.table.set(item) }
 
 // Expired returns a key of which a version has expired.
 func (r *Replica) Expired(now uint64) (key string, found bool) {
-	if len(r.table.deadlines) == 0 || r.table.deadlines[0].at > now {
+	first, exists := r.table.deadlines.first()
+	if !exists || first.at > now {
 		return "", false
 	}
-	return r.table.entries[r.table.deadlines[0].entry].item.Key(), true
+	return r.table.cells.key(first.cell), true
 }
 
 // Use notes how much a key is worth keeping, unless it has a higher rank already. Only this copy knows the rank.
 func (r *Replica) Use(key string, rank uint64) {
-	if e := r.table.find(key); e != nil {
-		e.used = max(e.used, rank)
+	t := &r.table
+	if at, found := t.find(key); found {
+		c := t.order.cell(at)
+		t.cells.setRank(c, max(t.cells.rank(c), rank))
 	}
 }
 
-// Sample returns the key that a random number selects, and its rank. The copy must not be empty.
-func (r *Replica) Sample(random uint) (key string, rank uint64) {
-	e := &r.table.entries[random%uint(r.Len())]
-	return e.item.Key(), e.used
+// Sample returns the key that a random number selects, and its rank, if that is below a bound. The copy must not be empty.
+func (r *Replica) Sample(random uint, bound uint64) (key string, rank uint64, isBelow bool) {
+	t := &r.table
+	c := t.order.cell(t.order.draw(random))
+	rank = t.cells.rank(c)
+	if rank >= bound {
+		return "", 0, false
+	}
+	return t.cells.key(c), rank, true
 }
 
 // Dedup returns the last deduplication record of a client session, or zero.

@@ -48,7 +48,7 @@ type Log interface {
 	Change(shard int, c replica.Change) (ticket uint64)
 	// Note replaces a shard's note.
 	Note(shard int, n holders.Note) (ticket uint64)
-	// Replace replaces a shard's copy and its note. from is the copy that the disk has been given so far, or nil.
+	// Replace replaces a shard's copy and its note. from is the copy that the disk has been given so far, or nil. The log frees both.
 	Replace(shard int, from, to *replica.Replica, n holders.Note) (ticket uint64)
 	// Ticket returns the ticket of the last entry.
 	Ticket() uint64

@@ -91,7 +91,9 @@ func (s *Shard) Load(log Log, saved *replica.Replica, note holders.Note, formerD
 func (s *Shard) Free() {
 	s.StepDown()
 	s.interruptAwaited()
-	s.copy, s.salvage = replica.New(), nil
+	s.copy.Free()
+	s.salvage.Free()
+	s.salvage = nil
 	s.complete, s.note.Damaged = false, false
 	s.env.Resized()
 }
@@ -206,10 +208,11 @@ func (s *Shard) apply(c replica.Change) {
 	s.env.Resized()
 }
 
-// install replaces the copy and its note, and saves both. Any salvage goes with the old copy.
+// install replaces the copy and its note, and saves both. It frees the old copy, and drops any salvage.
 func (s *Shard) install(next *replica.Replica, note holders.Note) {
 	base := s.copy // of which the disk saves only the differences
-	if base.Len() == 0 || next.Len() == 0 {
+	if s.log == nil || base.Len() == 0 || next.Len() == 0 {
+		base.Free()
 		base = nil
 	}
 	note.Damaged = false

@@ -115,7 +115,9 @@ func (s *Store) rewrite(to *snapshot.Rewrite) error {
 		if bytes < compactBytes && shard < s.cfg.Shards-1 {
 			continue
 		}
-		if err := to.Append(records(batch)); err != nil {
+		err := to.Append(records(batch))
+		free(batch...)
+		if err != nil {
 			return err
 		}
 		s.rewritten.Add(bytes)

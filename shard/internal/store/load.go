@@ -116,7 +116,8 @@ func (s *Shard) replayPart(kind uint8, seq uint64, in *field.Bytes) error {
 	switch {
 	case continues:
 	case isWhole && (seq > s.seq || !isSound):
-		s.Copy, s.seq, s.open = replica.New(), seq, &parts{}
+		s.Copy.Free()
+		s.seq, s.open = seq, &parts{}
 	case !isWhole && s.advance(seq):
 		s.open = &parts{isDamaged: s.Note.Damaged}
 	default: // the copy has it already

@@ -185,7 +185,7 @@ func (s *Store) Note(shard int, n holders.Note) (ticket uint64) {
 }
 
 // Replace saves another copy of a shard, and its note. If from is the copy that was saved so far, only the differences are
-// written; otherwise it must be nil. Neither copy may change afterwards.
+// written; otherwise it must be nil. The store takes both copies over, and frees them.
 func (s *Store) Replace(shard int, from, to *replica.Replica, n holders.Note) (ticket uint64) {
 	return s.add(entry{shard: shard, copy: &state{from, to, n}})
 }
@@ -196,6 +196,7 @@ func (s *Store) add(e entry) (ticket uint64) {
 	s.seqs[e.shard]++
 	e.seq = s.seqs[e.shard]
 	if s.outdated[e.shard] {
+		free(e)
 		return s.ticket.Add(1)
 	}
 	if e.copy == nil {
@@ -212,6 +213,16 @@ func (s *Store) add(e entry) (ticket uint64) {
 }
 
 func (e entry) isState() bool { return e.copy != nil && e.copy.to != nil }
+
+// free frees the copies of entries that have been written or given up.
+func free(entries ...entry) {
+	for _, e := range entries {
+		if e.isState() {
+			e.copy.from.Free()
+			e.copy.to.Free()
+		}
+	}
+}
 
 // push adds an entry to the queue. The caller holds mu.
 func (s *Store) push(e entry) (ticket uint64) {
@@ -232,6 +243,7 @@ func (s *Store) drop(is func(entry) bool) {
 	s.queueBytes = 0
 	for _, e := range s.queue {
 		if e.header != nil || s.outdated[e.shard] {
+			free(e)
 			continue
 		}
 		if kept = append(kept, e); e.copy == nil {
@@ -423,6 +435,9 @@ func (s *Store) writeQueue(spare []entry) ([]entry, error) {
 	s.mu.Unlock()
 
 	err := s.append(batch)
+	if err == nil {
+		free(batch...)
+	}
 
 	s.mu.Lock()
 	s.err, s.wasSlow, s.writing = err, time.Since(s.writing) >= slowAfter, time.Time{}

@@ -100,7 +100,7 @@ func TestFilesOfFormat1Open(t *testing.T) {
 		amended := whole.Clone()
 		change(amended, "old", "")
 		change(amended, "new", "d")
-		o.Replace(1, nil, whole, holders.Note{})
+		o.Replace(1, nil, whole.Clone(), holders.Note{})
 		o.Replace(1, whole, amended, complete)
 		o.stop(t)
 	}

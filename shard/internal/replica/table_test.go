@@ -1,0 +1,132 @@
+package replica
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/hearsay-gossip/hearsay/internal/base/offheap"
+)
+
+// modeled is a copy with Go maps of the same items and ranks.
+type modeled struct {
+	*Replica
+	items map[string]Item
+	ranks map[string]uint64
+}
+
+func (m modeled) set(item Item) {
+	m.Set(item)
+	key, record := item.Split()
+	m.items[key] = item
+	if record == "" {
+		delete(m.items, key)
+		delete(m.ranks, key)
+	}
+}
+
+func (m modeled) check(t *rapid.T, probe string) {
+	sorted := slices.Sorted(maps.Keys(m.items))
+	var want []Item
+	fresh, earliest := New(), uint64(math.MaxUint64)
+	defer fresh.Free()
+	for _, key := range sorted {
+		item := m.items[key]
+		want = append(want, item)
+		fresh.Set(item)
+		if at := item.Record().expiry(); at != 0 {
+			earliest = min(earliest, at)
+		}
+	}
+	if got := slices.Collect(m.Items); !slices.Equal(got, want) || m.Len() != len(want) {
+		t.Fatalf("the copy yields %d items and counts %d, which are not the %d of the map", len(got), m.Len(), len(want))
+	}
+	if m.Bytes() != fresh.Bytes() {
+		t.Fatalf("the copy counts %d bytes, and an equal one %d", m.Bytes(), fresh.Bytes())
+	}
+	if taken := int64(m.table.cells.memory.Len()); taken > m.Bytes()*9/8+holesMin {
+		t.Fatalf("the copy counts %d bytes, and takes %d", m.Bytes(), taken)
+	}
+	_, isEarly := m.Expired(earliest - 1)
+	key, isDue := m.Expired(earliest)
+	if isEarly || isDue != (earliest < math.MaxUint64) || (isDue && m.Get(key).expiry() != earliest) {
+		t.Fatalf("at %d, the expired key is %q; early: %t, due: %t", earliest, key, isEarly, isDue)
+	}
+	if len(sorted) > 0 {
+		if key, rank, _ := m.Sample(uint(len(probe))*7919, math.MaxUint64); m.items[key] == "" || rank != m.ranks[key] {
+			t.Fatalf("the sample is %q with rank %d, want %d", key, rank, m.ranks[key])
+		}
+	}
+
+	at, exists := slices.BinarySearch(sorted, probe)
+	if key, found := m.Seek(probe); found != (at < len(sorted)) || (found && key != sorted[at]) {
+		t.Fatalf("Seek(%q) = %q, %t", probe, key, found)
+	}
+	if exists {
+		at++
+	}
+	item, next, hasNext := m.Step(probe)
+	if item != m.items[probe] || m.Get(probe) != item.Record() || hasNext != (at < len(sorted)) || (hasNext && next != sorted[at]) {
+		t.Fatalf("Step(%q) = %.40q, %q, %t", probe, item, next, hasNext)
+	}
+}
+
+func TestTablesAndTheirClonesAgreeWithGoMapsAndSortedSlices(t *testing.T) {
+	offheap.Trim()
+	before := offheap.Bytes()
+	rapid.Check(t, func(t *rapid.T) {
+		random := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
+		drawKey := func() string {
+			stem := []string{"", "\x00", "\xff", strings.Repeat("long", 40)}[random.IntN(4)]
+			return stem + strings.TrimPrefix(fmt.Sprint(random.IntN(200)), "0")
+		}
+		m := modeled{New(), map[string]Item{}, map[string]uint64{}}
+		other := modeled{New(), map[string]Item{}, map[string]uint64{}}
+		for range 5 {
+			deletions := rapid.SampledFrom([]int{0, 30, 100}).Draw(t, "percent of deletions")
+			size := rapid.SampledFrom([]int{1, 20, 300, 6000}).Draw(t, "size")
+			for range random.IntN(400) {
+				key := drawKey()
+				if random.IntN(100) < deletions {
+					key, _ = m.Seek(key)
+					m.set(ItemOf(key, ""))
+					continue
+				}
+				v := Version{Dot: Dot{1, random.Uint64()}, Expires: random.Uint64N(2) * random.Uint64N(1000)}
+				m.set(NewItem(key, v, make([]byte, random.IntN(size))))
+				rank := random.Uint64N(100)
+				m.Use(key, rank)
+				m.ranks[key] = max(m.ranks[key], rank)
+			}
+			m.check(t, drawKey())
+			if rapid.Bool().Draw(t, "clone") {
+				other.check(t, drawKey())
+				other.Free()
+				m, other = modeled{m.Clone(), maps.Clone(m.items), maps.Clone(m.ranks)}, m
+			}
+			if rapid.Bool().Draw(t, "swap") {
+				m, other = other, m
+			}
+		}
+		m.Free()
+		other.Free()
+	})
+	if offheap.Trim(); offheap.Bytes() > before {
+		t.Errorf("%d bytes were not freed", offheap.Bytes()-before)
+	}
+}
+
+func TestAKeyWith116BytesOfDataCountsAsAtMost190(t *testing.T) {
+	const now = 1_800_000_000_000_000
+	r := New()
+	r.Set(NewItem("0123456789abcdef", Version{Dot: Dot{1, 1 << 21}, Written: now, Expires: now}, make([]byte, 100)))
+	if r.Bytes() > 190 {
+		t.Errorf("the key counts as %d bytes", r.Bytes())
+	}
+}
