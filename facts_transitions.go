@@ -18,58 +18,67 @@ func (inside) Edition(n *Node) uint64 { return driverOf(n).Facts().Shared().Edit
 // Unlike a watch it skips no snapshot, so they stay in memory until they are read. The sequence ends with the node.
 //
 // Each change comes with the fact that it replaces, whose Dot is zero if the key had no value. A deletion, and a
-// [ChangeMerged], has the Dot and the Time of its write, unless the node has forgotten that.
-func (inside) Transitions(n *Node) iter.Seq2[uint64, iter.Seq2[Fact, Change]] {
+// [ChangeMerged], has the Dot and the Time of its write, unless the node has forgotten that. The next change
+// overwrites both.
+func (inside) Transitions(n *Node) iter.Seq2[uint64, iter.Seq2[*Fact, *Change]] {
 	type view = sorted.View[*facts.Entry]
 	source, _ := driverOf(n).Facts().(interface{ Snapshots() (view, iter.Seq[view]) }) // it is one
-	last, later := source.Snapshots()
-	return func(yield func(uint64, iter.Seq2[Fact, Change]) bool) {
-		for now := range later {
-			if !yield(now.Edition(), transitions(FactSnapshot{view: last}, FactSnapshot{view: now})) {
+	first, later := source.Snapshots()
+	return func(yield func(uint64, iter.Seq2[*Fact, *Change]) bool) {
+		t := transition{now: FactSnapshot{view: first}}
+		changes := t.changes
+		for next := range later {
+			t.old, t.now = t.now, FactSnapshot{view: next}
+			if !yield(next.Edition(), changes) {
 				return
 			}
-			last = now
 		}
 	}
 }
 
-// transitions returns how two snapshots of the whole store differ.
-func transitions(old, now FactSnapshot) iter.Seq2[Fact, Change] {
-	return func(yield func(Fact, Change) bool) {
-		var merged string // the key of the last part
-		for e, edition := range now.view.Since(old.view.Edition(), "") {
-			if !now.reaches(e.Key()) {
-				continue
-			}
-			was, known := old.view.Get(e.Key())
-			if !isTransition(was, e) {
-				continue
-			}
-			c := changeOf(e, edition, &now)
-			if c.Kind == ChangeMerged {
-				if c.Fact.Key == merged || e.Deleted() && !known {
-					continue
-				}
-				merged = c.Fact.Key
-			}
-			if c.Kind == ChangeDeleted || c.Kind == ChangeMerged {
-				c.Fact.Dot, c.Fact.Time = dotOf(e.Dot()), time.UnixMilli(e.Time().Millis())
-			}
-			var before Fact
-			if known && was.Visible() && c.Kind != ChangeMerged {
-				before = factOf(was, 0, &old.scope)
-			}
-			if !yield(before, c) {
-				return
-			}
+// transition is two snapshots of the whole store, with the memory for one change between them.
+type transition struct {
+	old, now FactSnapshot
+	before   Fact
+	change   Change
+}
+
+// changes yields how the snapshots differ.
+func (t *transition) changes(yield func(*Fact, *Change) bool) {
+	old, now, c := &t.old, &t.now, &t.change
+	var merged string // the key of the last part
+	for was, e := range now.view.Replacements(old.view) {
+		if !now.reaches(e.Key()) || !isTransition(was, e) {
+			continue
 		}
-		if !now.view.Missed(old.view.Edition(), "") {
+		*c = changeOf(e, now.view.Edition(), now)
+		if c.Kind == ChangeMerged {
+			if c.Fact.Key == merged || (e.Deleted() && was == nil) {
+				continue
+			}
+			merged = c.Fact.Key
+		}
+		if c.Kind == ChangeDeleted || c.Kind == ChangeMerged {
+			c.Fact.Dot, c.Fact.Time = dotOf(e.Dot()), time.UnixMilli(e.Time().Millis())
+		}
+		t.before = Fact{}
+		if was != nil && was.Visible() && c.Kind != ChangeMerged {
+			t.before.read(was, 0, &old.scope)
+		}
+		if !yield(&t.before, c) {
 			return
 		}
-		for f := range old.All() { // a tombstone has come and gone between the two snapshots
-			if _, stays := now.view.Get(f.Key); !stays && !yield(f, Change{ChangeDeleted, Fact{Key: f.Key}}) {
-				return
-			}
+	}
+	if !now.view.Missed(old.view.Edition(), "") {
+		return
+	}
+	for f := range old.All() { // a tombstone has come and gone between the two snapshots
+		if _, stays := now.view.Get(f.Key); stays {
+			continue
+		}
+		t.before, *c = f, Change{ChangeDeleted, Fact{Key: f.Key}}
+		if !yield(&t.before, c) {
+			return
 		}
 	}
 }

@@ -64,8 +64,8 @@ func (g *group) isContinuedBy(f *hearsay.Fact, request uint64) bool {
 // deletions has the groups that may still grow, the one that grew last at the end. Only the follower uses it.
 type deletions []*group
 
-// note takes the tombstone of any key with its entry, and marks the deleted value, which is nil if it is not kept.
-func (s *deletions) note(f *hearsay.Fact, e *Entry, request uint64, old *version) {
+// note takes the tombstone of a key, also of one whose values are not kept, and returns its group.
+func (s *deletions) note(f *hearsay.Fact, request uint64) *group {
 	var g *group
 	for i, open := range slices.Backward(*s) {
 		if open.isContinuedBy(f, request) {
@@ -74,15 +74,12 @@ func (s *deletions) note(f *hearsay.Fact, e *Entry, request uint64, old *version
 		}
 	}
 	if g == nil {
-		g, *s = &group{id: e.Write, request: request}, slices.Delete(*s, 0, max(len(*s)-openMax+1, 0))
+		g, *s = &group{id: writeID(f.Dot), request: request}, slices.Delete(*s, 0, max(len(*s)-openMax+1, 0))
 	}
 	*s = append(*s, g)
 	g.last = *f
 	g.keys++
-	if old != nil {
-		g.kept++
-		old.Deleted = &deletion{Time: e.Time, Member: e.Member, Write: e.Write, Accessor: e.Accessor, Group: g.id, Number: g.kept}
-	}
+	return g
 }
 
 // The errors of [Timeline.Deleted].

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -28,7 +29,7 @@ func (r *rig) fill(prefix string, count int) (keys []string) {
 	}
 	_, _, err := r.facts().PutAll(r.t.Context(), writes)
 	check(r.t, err)
-	time.Sleep(time.Second)
+	synctest.Sleep(time.Second)
 	return keys
 }
 
@@ -41,7 +42,7 @@ func (r *rig) deleteBelow(facts hearsay.Facts, prefix string) {
 // expectDeleted checks which keys an undo of a folder would restore.
 func (r *rig) expectDeleted(prefix string, since time.Time, want []string) Deleted {
 	r.t.Helper()
-	time.Sleep(time.Second)
+	synctest.Sleep(time.Second)
 	found, err := r.Deleted(r.t.Context(), r.folder(prefix), since, time.Time{}, time.Now())
 	var got []string
 	for _, w := range found.Writes {
@@ -58,7 +59,7 @@ func TestEachKeyOfADeletedFolderIsInItsHistoryOnce(t *testing.T) {
 		keys := r.fill("app/dir/", 200)
 		r.put(r.facts(), "app/other", "1")
 		r.deleteBelow(r.cluster.Node(1).Facts(""), "app/dir/")
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		r.put(r.facts(), keys[7], "again")
 		r.restart()
 		h, _ := r.FolderHistory(r.t.Context(), r.folder("app/dir/"))
@@ -87,7 +88,7 @@ func TestEachKeyOfADeletedFolderIsInItsHistoryOnce(t *testing.T) {
 func TestASummarySaysIfItHasOnlyDeletions(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.fill("dir/", 200)
-		time.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		r.deleteBelow(r.facts(), "dir/")
 		var got []bool
 		for _, text := range texts(read(r.t, r.Timeline, Query{})) {
@@ -108,9 +109,9 @@ func TestAnUndoOfAFolderSelectsOnlyItsLastDeletion(t *testing.T) {
 			r.fill("all/", 10) // not kept, and deleted first
 			keys := r.fill("app/", size)
 			r.deleteBelow(other, keys[0])
-			time.Sleep(2 * pauseMax)
+			synctest.Sleep(2 * pauseMax)
 			r.deleteBelow(other, "")
-			time.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			r.restart()
 			if found := r.expectDeleted("app/", time.Time{}, keys[1:]); found.Others != 1 || found.Lost != 0 || found.IsPartial {
 				t.Errorf("%d others, %d lost, partial: %t", found.Others, found.Lost, found.IsPartial)
@@ -143,23 +144,21 @@ func TestTheAgentThatTookTheRequestsTellsDeletionsOfOneMomentApart(t *testing.T)
 
 func TestTheWritesOfALongDeletionMayPauseAndAlternateWithOthers(t *testing.T) {
 	var open deletions
-	at, groups := time.Now(), make(map[string]int)
-	note := func(seq int, key string) {
-		old := new(version)
-		open.note(&hearsay.Fact{Key: key, Time: at, Dot: hearsay.Dot{Seq: uint64(seq)}}, &Entry{Write: key}, 0, old)
-		groups[old.Deleted.Group]++
+	at := time.Now()
+	note := func(seq int, key string) *group {
+		return open.note(&hearsay.Fact{Key: key, Time: at, Dot: hearsay.Dot{Seq: uint64(seq)}}, 0)
 	}
+	var long *group
 	for i := range 3 * longDeletion {
 		if i > 0 && i%longDeletion == 0 {
 			note(2*i-1, "a")
 			at = at.Add(longPauseMax)
 		}
-		note(2*i, fmt.Sprintf("b/%03d", i))
+		long = note(2*i, fmt.Sprintf("b/%03d", i))
 	}
 	at = at.Add(2 * longPauseMax)
-	note(1000, "c")
-	if groups["b/000"] != 3*longDeletion || groups["c"] != 1 {
-		t.Errorf("the groups are %v", groups)
+	if later := note(1000, "c"); long.keys != 3*longDeletion || later.keys != 1 {
+		t.Errorf("the long deletion has %d keys, and a later one %d", long.keys, later.keys)
 	}
 }
 

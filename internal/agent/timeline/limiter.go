@@ -78,15 +78,16 @@ type limiter struct {
 }
 
 // offer takes a change, and does not keep the pointer. The scopes begin with its object, and end with an outermost one.
-func (l *limiter) offer(now time.Time, e *Entry, scopes []scope) {
+// If the change becomes part of a summary, offer returns the scopes from that of the summary on.
+func (l *limiter) offer(now time.Time, e *Entry, scopes []scope) (held []scope) {
 	if b := l.buckets[scopes[0]]; b != nil {
 		b.last = nil
 	}
-	l.pass(now, e, scopes[0], scopes)
+	return l.pass(now, e, scopes[0], scopes)
 }
 
 // pass is offer for a change or a summary, which has passed the scopes inside these.
-func (l *limiter) pass(now time.Time, e *Entry, object scope, scopes []scope) {
+func (l *limiter) pass(now time.Time, e *Entry, object scope, scopes []scope) (held []scope) {
 	for i, s := range scopes {
 		b := l.buckets[s]
 		if b == nil {
@@ -99,7 +100,7 @@ func (l *limiter) pass(now time.Time, e *Entry, object scope, scopes []scope) {
 		b.touched = now
 		if b.full.Sub(now) > time.Duration(tokens-1)*s.level.every {
 			l.hold(now, b, e, object, scopes[i:])
-			return
+			return scopes[i:]
 		}
 	}
 	admitted := *e
@@ -113,6 +114,7 @@ func (l *limiter) pass(now time.Time, e *Entry, object scope, scopes []scope) {
 	if scopes[0] == object {
 		l.buckets[object].last = &admitted
 	}
+	return nil
 }
 
 // write admits an entry, and charges an outermost scope for its size.
@@ -157,6 +159,12 @@ func (l *limiter) hold(now time.Time, b *bucket, e *Entry, object scope, scopes 
 	h.Changes = max(old.Changes, 1) + max(e.Changes, 1)
 	h.First = slices.MinFunc([]time.Time{old.begin(), e.begin()}, time.Time.Compare)
 	h.Time = slices.MaxFunc([]time.Time{old.Time, e.Time}, time.Time.Compare)
+}
+
+// merge adds a summary to that of the first of some scopes.
+func (l *limiter) merge(now time.Time, e *Entry, scopes []scope) {
+	l.charge(now, scopes[0], 0) // so that it has a bucket
+	l.hold(now, l.buckets[scopes[0]], e, scope{}, scopes)
 }
 
 // common returns what the changes of several objects in a group have in common.

@@ -66,7 +66,7 @@ var sentences = map[string]string{
 func Describe(e *api.TimelineEntry) string {
 	switch e.Kind {
 	case api.KindKeysChanged:
-		return fmt.Sprintf("%d changes of keys%s%s %s%s", e.Changes, optional(" below ", e.Key), optional(" by ", e.Member), within(e), optional(", ", e.Detail))
+		return fmt.Sprintf("%s of keys%s%s %s%s", counted(e.Changes, "change"), optional(" below ", e.Key), optional(" by ", e.Member), within(e), optional(", ", e.Detail))
 	case api.KindServicesChanged:
 		return fmt.Sprintf("%d changes of instances and checks%s%s %s", e.Changes, optional(" of the service ", e.Service), optional(" on ", e.Member), within(e))
 	case api.KindMembersChanged:

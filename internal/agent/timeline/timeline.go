@@ -157,11 +157,11 @@ func (t *Timeline) add(e *Entry, scopes ...scope) {
 	t.offer(e, scopes...)
 }
 
-// offer is add for a caller that has the lock.
-func (t *Timeline) offer(e *Entry, scopes ...scope) {
+// offer is add for a caller that has the lock. Its result is that of [limiter.offer].
+func (t *Timeline) offer(e *Entry, scopes ...scope) (held []scope) {
 	e.Time = stamp(e.Time)
-	t.limiter.offer(time.Now(), e, scopes)
 	t.saver.touch()
+	return t.limiter.offer(time.Now(), e, scopes)
 }
 
 func (t *Timeline) nextRevision() uint64 {
