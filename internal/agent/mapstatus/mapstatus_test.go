@@ -416,7 +416,9 @@ func (c *cluster) restartLate(i int) {
 	if err := c.Stop(i); err != nil && !errors.Is(err, shard.ErrLastCopy) {
 		c.t.Fatal(err)
 	}
-	c.Restart(i)
+	if err := c.Restart(i); err != nil {
+		c.t.Fatal(err)
+	}
 	time.Sleep(5 * time.Second)
 }
 
@@ -458,6 +460,50 @@ func TestAMapWhoseMembersAreAllOpeningItHasUnavailableKeys(t *testing.T) {
 		c.restartLate(3)
 		if s := c.status(); states(s) != "n3 opening" || s.Settled || !s.Uncounted || !strings.HasPrefix(s.Summary, "all keys are unavailable") {
 			t.Errorf("%+v", s)
+		}
+	})
+}
+
+func TestTheFirstMemberToReturnSaysWhomTheKeysWaitFor(t *testing.T) {
+	withCluster(t, 3, true, shard.Options[string]{}, func(t *testing.T, c *cluster) {
+		c.fill(20, 10)
+		time.Sleep(10 * time.Second)
+		for i := range viewers + 3 {
+			c.Crash(i)
+		}
+		if err := c.Restart(3); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 { // a wait of this length would also be a stall
+			time.Sleep(10 * time.Second)
+			s, err := Reader{Node: c.Node(3)}.One(t.Context(), "carts", everybody)
+			if err != nil || s.Summary != "all keys are unavailable" || !s.Uncounted || len(s.Problems) != 1 {
+				t.Fatalf("%+v, %v", s, err)
+			}
+			if p := s.Problems[0]; p.Code != api.ProblemMapUnavailable || !strings.Contains(p.Cause, "n4") || !strings.Contains(p.Remedy, "Start") {
+				t.Errorf("%+v", p)
+			}
+			time.Sleep(2 * time.Minute)
+		}
+	})
+}
+
+func TestAMapNearItsLimitIsFullForFiveMinutesAfterARefusal(t *testing.T) {
+	withCluster(t, 2, false, shard.Options[string]{MaxBytes: 256 << 10}, func(t *testing.T, c *cluster) {
+		if c.fill(300, 1000) == 0 {
+			t.Fatal("no write was refused")
+		}
+		time.Sleep(10 * time.Second)
+		for k := 0; c.at(viewers).Stats().Bytes > 250<<10; k++ {
+			if err := c.at(viewers).Delete(t.Context(), fmt.Sprint("secret-", k)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, want := range []api.ProblemCode{api.ProblemMapFull, api.ProblemMapNearlyFull} {
+			time.Sleep(4 * time.Minute)
+			if s := c.status(); len(s.Problems) != 1 || s.Problems[0].Code != want || s.Members[0].Full {
+				t.Errorf("want %s: %+v", want, s)
+			}
 		}
 	})
 }

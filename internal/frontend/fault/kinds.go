@@ -143,17 +143,20 @@ func mapFull(m *sharding.Status) string {
 	if m.Shortage != "" {
 		return fmt.Sprintf("the map %q refuses writes that add data, because %s", m.Name, m.Shortage)
 	}
-	isNear := m.Bytes >= m.MaxBytes-m.MaxBytes/32 // the card says "full" for a moment after the cause has ended
-	return causeIf(m.Full && isNear, "the map %q has reached its memory limit of %s, and refuses writes that add data", m.Name, plaintext.Size(m.MaxBytes))
+	isNear := m.Bytes >= m.MaxBytes-m.MaxBytes/32
+	return causeIf((m.Full || m.WasFull) && isNear, "the map %q has reached its memory limit of %s, and refuses writes that add data", m.Name, plaintext.Size(m.MaxBytes))
 }
 
-// mapNearlyFull leaves out a cache, which is meant to be full.
+// mapNearlyFull leaves out a cache, which is meant to be full, and a full map, which says more.
 func mapNearlyFull(m *sharding.Status) string {
-	if m.Scarcity != "" && !m.Full {
+	if mapFull(m) != "" {
+		return ""
+	}
+	if m.Scarcity != "" {
 		return fmt.Sprintf("the map %q may soon refuse writes, because %s", m.Name, m.Scarcity)
 	}
 	isNear := m.MaxBytes > 0 && float64(m.Bytes) >= float64(m.MaxBytes)*nearlyFull/100
-	return causeIf(isNear && !m.Full && !m.Cache, "the map %q uses more than %d %% of its memory limit of %s", m.Name, nearlyFull, plaintext.Size(m.MaxBytes))
+	return causeIf(isNear && !m.Cache, "the map %q uses more than %d %% of its memory limit of %s", m.Name, nearlyFull, plaintext.Size(m.MaxBytes))
 }
 
 func mapMayLackWrites(m *sharding.Status) string {

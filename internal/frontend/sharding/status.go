@@ -57,13 +57,14 @@ type Status struct {
 	Keys, OwnedKeys            int
 	Bytes, MaxBytes, DiskBytes int64
 	Full                       bool    // it refuses writes that add data
+	WasFull                    bool    // it has done so within the last five minutes
 	Shortage                   string  // set if it does so because too few disks have room
 	Scarcity                   string  // set if its own disk lacks room, or will soon
 	CallsPerSecond             float64 // that it has served in the last few seconds
 
 	Owned int // shards
 	// Unsettled are the shards that it does not know to have an owner and all their copies, and Unavailable those of its own of
-	// which no reachable member has a complete copy.
+	// which no reachable member has a complete copy. A member that is the first to return, and has yet to join, names all.
 	Unsettled, Unavailable []int
 	WaitsFor               string // for whom the unavailable shards wait, as text for people
 	// LacksWritesOf names silent members that may have writes which the shards that it serves lack, as text for people.
