@@ -46,7 +46,7 @@ func (c Status) TakesSpans() bool { return c.Protocol >= 2 }
 type Status struct {
 	ID       member.NodeID
 	Epoch    uint64 // of the node
-	Opening  uint64 // counts the runs within the epoch
+	Opening  uint64 // rises with each run within the epoch
 	Run      uint64 // random
 	Zone     string
 	Phase    Phase

@@ -96,13 +96,14 @@ func New(ctx context.Context, node *hearsay.Node, name string, shards, copies in
 	if r.holds = options != nil; r.holds {
 		self = *options
 	}
-	var last place.Status // of the previous run, if there was one
-	if text, found := node.Meta().Get(r.topic); found {
-		_ = json.Unmarshal(text, &last) // anything else is overwritten
+	if r.holds { // over all maps, so that a run also follows one whose status has been deleted
+		for _, last := range ownStatuses(node) {
+			self.Opening = max(self.Opening, last.Opening)
+		}
 	}
 	m := node.Self()
 	self.ID, self.Epoch, self.Zone = m.ID, m.Epoch, m.Zone
-	self.Opening, self.Run, self.Revision, self.Protocol = last.Opening+1, RandomID(), 1, place.Protocol
+	self.Opening, self.Run, self.Revision, self.Protocol = self.Opening+1, RandomID(), 1, place.Protocol
 	self.Since = time.Now().UnixMicro()
 	r.self, r.Endpoint = self, link.New(ctx, node, r.topic, self.Run, r)
 	r.view.Store(&View{Layout: place.New(shards, copies), Self: self})
