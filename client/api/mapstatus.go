@@ -76,3 +76,11 @@ type MapHome struct {
 	Address string `json:"address"`
 	Owner   bool   `json:"owner"` // it serves the key's calls; the others keep copies
 }
+
+// UnsettledMap is a map that has not settled since the start of an agent that holds it.
+type UnsettledMap struct {
+	Name  string `json:"name"`
+	Cause string `json:"cause"`
+	// ServedElsewhere is set if other members have served the map ever since the agent found its cluster, as in a rolling restart.
+	ServedElsewhere bool `json:"served_elsewhere"`
+}

@@ -36,3 +36,20 @@ func TestAVolumeThatIsTooSmallForTheMapsIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestMapsHoldBackARolloutButLeaveNoClientWithoutAnAgent(t *testing.T) {
+	for values, want := range map[string]struct {
+		probe     string
+		published int // Services that list agents which are not ready
+	}{
+		`kind="DaemonSet"`:                             {"path: /readyz,", 1},
+		`kind="DaemonSet",maps=["a"]`:                  {`path: "/readyz?unless-last",`, 2},
+		`kind="StatefulSet",settings.maps=["a:cache"]`: {`path: "/readyz?unless-last",`, 1},
+	} {
+		text, err := helm(t, "template", "hearsay", "hearsay", "--set-json="+values)
+		must(t, err)
+		if !strings.Contains(text, want.probe) || strings.Count(text, "publishNotReadyAddresses: true") != want.published {
+			t.Errorf("%s: want %+v in:\n%s", values, want, text)
+		}
+	}
+}

@@ -483,3 +483,29 @@ func TestAReaderOfQuestionsNeitherSeesNorHoldsUpTheRequestsOfMaps(t *testing.T) 
 		}
 	})
 }
+
+func TestOnlyReadinessWaitsForAMap(t *testing.T) {
+	testsize.Medium(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 2})
+		c.SetLatency(10 * time.Millisecond)
+		for i, unlessLast := range []int{200, 503} {
+			all := maps.Start(c.Node(i), []maps.Config{{Name: "m"}})
+			defer all.StopOpening()
+			server := New(Config{Node: c.Node(i), Agent: newFake(), Maps: all, Metrics: http.NotFoundHandler(), Logger: discard})
+			want := func(path string, status int, text string) {
+				t.Helper()
+				if w := readFrom(server, "127.0.0.1:5", "", path); w.Code != status || !strings.Contains(w.Body.String(), text) {
+					t.Errorf("agent %d, %s: %d %s", i, path, w.Code, w.Body)
+				}
+			}
+			want("/readyz", 503, "map")
+			want("/readyz?unless-last", unlessLast, "")
+			want("/v1/hearsay/self", 200, `"ready":false`)
+			want("/v1/status/leader", 200, ":")
+			time.Sleep(time.Minute)
+			want("/readyz", 200, "ready")
+			want("/v1/hearsay/self", 200, `"ready":true`)
+		}
+	})
+}

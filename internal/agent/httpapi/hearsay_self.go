@@ -21,6 +21,12 @@ type hearsaySelf struct{ *backend }
 
 func (h *hearsaySelf) show(w http.ResponseWriter, r *http.Request) error {
 	info := h.info(h.redactorOf(callerOf(r)))
+	if info.Ready {
+		info.UnsettledMaps = h.unsettledMaps()
+	}
+	if len(info.UnsettledMaps) > 0 {
+		info.Ready, info.NotReady = false, info.UnsettledMaps[0].Cause
+	}
 	if !callerOf(r).has(allServices) {
 		info.FileServices = nil
 	}
@@ -141,9 +147,27 @@ func (h *hearsaySelf) healthy(w http.ResponseWriter, r *http.Request) error {
 	return h.answerHealth(w, r, "ok")
 }
 
+// unsettledMaps returns the maps that an otherwise ready agent waits for. They are no part of [Agent.Ready], on which the leader's
+// address and the confirmation of writes depend.
+func (h *hearsaySelf) unsettledMaps() []api.UnsettledMap {
+	if h.cfg.Maps == nil {
+		return nil
+	}
+	return h.cfg.Maps.Unsettled()
+}
+
 func (h *hearsaySelf) ready(w http.ResponseWriter, r *http.Request) error {
+	unlessLast, err := flagOf(r.URL.Query(), "unless-last")
+	if err != nil {
+		return err
+	}
 	if err := h.agent.Ready(); err != nil {
 		return refuse(http.StatusServiceUnavailable, api.ReasonNotReady, h.redactorOf(callerOf(r)).text(err.Error()))
+	}
+	for _, m := range h.unsettledMaps() {
+		if m.ServedElsewhere || !unlessLast { // the cause would tell anybody the name of the map
+			return refuse(http.StatusServiceUnavailable, api.ReasonNotReady, "a sharded map has not settled yet; see hearsay map status")
+		}
 	}
 	return h.answerHealth(w, r, "ready")
 }

@@ -54,6 +54,7 @@ func Start(node *hearsay.Node, held []Config) *Maps {
 		one := &share{Config: cfg}
 		s.shares = append(s.shares, one)
 		s.open(one)
+		go s.watchStartup(one)
 	}
 	return s
 }

@@ -11,7 +11,9 @@ import (
 // share is the agent's part of a map in its configuration.
 type share struct {
 	Config
-	state atomic.Pointer[state]
+	state   atomic.Pointer[state]
+	read    atomic.Int64 // bytes of its files
+	startup startup
 }
 
 // state is how far a share has come. While its files are being read, both fields are nil.
@@ -26,7 +28,7 @@ func (s *Maps) open(one *share) {
 	defer s.openMu.Unlock()
 	one.state.Store(&state{})
 	s.opening.Go(func() {
-		m, err := inside.Hold(s.openCtx, s.node, one.Name, one.options())
+		m, err := inside.Hold(s.openCtx, s.node, one.Name, one.options(), &one.read)
 		opened := &state{m, err}
 		one.state.Store(opened)
 		switch {

@@ -139,13 +139,18 @@ spec:
         - {name: dns-tcp, containerPort: {{ . }}, protocol: TCP}
         {{- end }}
       # Ready once it has the cluster's data. Clients wait for this probe after each restart, so it runs often.
+      {{- $hasMaps := get $settings "maps" }}
+      {{- $readyPath := empty $hasMaps | ternary "/readyz" (quote "/readyz?unless-last") }}
+      {{- if $hasMaps }}
+      # It also waits for its maps, so that the next pod may stop. If no other agent serves them, that would leave the Services empty.
+      {{- end }}
       readinessProbe:
         {{- if $ports.http }}
-        httpGet: {path: /readyz, port: http}
+        httpGet: {path: {{ $readyPath }}, port: http}
         {{- else if $https }}
-        httpGet: {path: /readyz, port: https, scheme: HTTPS}
+        httpGet: {path: {{ $readyPath }}, port: https, scheme: HTTPS}
         {{- else }}
-        exec: {command: [/usr/bin/hearsay, info, --ready]}
+        exec: {command: [/usr/bin/hearsay, info, --ready{{ if $hasMaps }}, --unless-last{{ end }}]}
         timeoutSeconds: 5
         {{- end }}
         {{- if or $ports.http $https }}

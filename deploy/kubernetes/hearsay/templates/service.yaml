@@ -25,6 +25,10 @@ metadata:
 spec:
   {{- if eq .Values.kind "DaemonSet" }}
   internalTrafficPolicy: Local
+  {{- if get (include "hearsay.settings" . | fromJson) "maps" }}
+  # A pod has no other agent to ask, and its own serves everything else while its maps settle.
+  publishNotReadyAddresses: true
+  {{- end }}
   {{- else }}
   # Registrations and indexes belong to one agent.
   sessionAffinity: ClientIP
