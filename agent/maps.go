@@ -20,6 +20,7 @@ func (c *Config) validateMaps() error {
 func (a *Agent) startMaps() {
 	held, _ := maps.ParseAll(a.cfg.Maps) // they are valid
 	a.maps = maps.Start(a.node, held)
+	a.maps.AnswerRemovals(a.ctx)
 	a.mapStatus = mapstatus.Reader{Node: a.node, Opening: a.maps.Opening, NotHeld: a.mapsNotHeld}
 	for _, one := range held {
 		a.mapStatus.Shares = append(a.mapStatus.Shares, mapstatus.Share{Name: one.Name, Cache: one.Cache})

@@ -1,11 +1,41 @@
 package shard
 
 import (
+	"errors"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
 	"sync/atomic"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
+	"github.com/hearsay-gossip/hearsay/internal/door"
+	"github.com/hearsay-gossip/hearsay/shard/internal/store"
 )
+
+// Files returns the directories in which a node has files of a map, including those that were set aside.
+func (inside) Files(node *hearsay.Node, name string) (paths []string, _ error) {
+	if err := validateName(name); err != nil {
+		return nil, err
+	}
+	dataDir := door.Inside.ShardSite(node).DataDir
+	if dataDir == "" {
+		return nil, nil
+	}
+	parent, base := filepath.Split(store.Dir(dataDir, name))
+	entries, err := os.ReadDir(parent)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), base) { // base ends with a hash of the name
+			paths = append(paths, filepath.Join(parent, entry.Name()))
+		}
+	}
+	return paths, err
+}
 
 // meteredFS counts the bytes that are read from a file system.
 type meteredFS struct {

@@ -84,3 +84,29 @@ type UnsettledMap struct {
 	// ServedElsewhere is set if other members have served the map ever since the agent found its cluster, as in a rolling restart.
 	ServedElsewhere bool `json:"served_elsewhere"`
 }
+
+// MapRemoval asks agents to delete their files of a map that they no longer hold.
+type MapRemoval struct {
+	// Members are the IDs of those agents. Without any, nothing is deleted, and the response says which members have files.
+	Members []string `json:"members,omitempty"`
+}
+
+// MapFiles says what one member has of a map.
+type MapFiles struct {
+	Member string `json:"member"`
+	ID     string `json:"id"`
+	State  string `json:"state"` // one of the constants below
+	// Paths are the directories on the member's host, and Bytes the size of their files.
+	Paths []string `json:"paths,omitempty"`
+	Bytes int64    `json:"bytes"`
+	Error string   `json:"error,omitempty"` // why it has failed
+}
+
+// The states of [MapFiles].
+const (
+	MapFilesHeld    = "held"    // the agent's settings name the map, or the member is a program, so the files stay
+	MapFilesUnused  = "unused"  // they can be removed
+	MapFilesRemoved = "removed" // this request has removed them
+	MapFilesAway    = "away"    // the member is not running
+	MapFilesFailed  = "failed"  // the agent has not answered, or cannot read or remove the files
+)

@@ -17,7 +17,7 @@ type MapStatus interface {
 	Locate(ctx context.Context, name, key string, sees func(member string) bool) (api.MapLocation, error)
 }
 
-// hearsayMapStatus serves what operators see of sharded maps. That includes no keys, so it needs only the rights to list members.
+// hearsayMapStatus serves what operators see of sharded maps. That includes no keys, so reading it needs only the rights to list members.
 type hearsayMapStatus struct{ *backend }
 
 func seesMembers(r *http.Request) func(name string) bool {
@@ -49,6 +49,21 @@ func (h *hearsayMapStatus) locate(w http.ResponseWriter, r *http.Request) error 
 	}
 	out, err := h.cfg.MapStatus.Locate(r.Context(), r.PathValue("name"), query.Get("key"), seesMembers(r))
 	return reply(w, out, h.refusal(err))
+}
+
+// remove refuses while the agent may lack members, whose files it would leave out.
+func (h *hearsayMapStatus) remove(w http.ResponseWriter, r *http.Request, req api.MapRemoval) error {
+	if unloaded := h.unloaded(); unloaded != nil {
+		return notLoaded(unloaded)
+	}
+	if h.cfg.Maps == nil {
+		return ok(w, []api.MapFiles{})
+	}
+	files, err := h.cfg.Maps.Remove(r.Context(), r.PathValue("name"), req.Members)
+	if err != nil {
+		return refuse(http.StatusNotFound, api.ReasonUnknownMap, err.Error())
+	}
+	return ok(w, files)
 }
 
 // refusal never calls a map unknown while the agent may lack members.

@@ -31,6 +31,8 @@ var (
 	selfRead, selfWrite         = onSelf(acl.Node, acl.Read), onSelf(acl.Node, acl.Write)
 	operatorRead, operatorWrite = onAll(acl.Operator, acl.Read), onAll(acl.Operator, acl.Write)
 	keyringRead, keyringWrite   = onAll(acl.Keyring, acl.Read), onAll(acl.Keyring, acl.Write)
+	// management is the right that gives all others, since it can make any token. No mode of ACLs is lenient about it.
+	management = onAll(acl.ACL, acl.Write)
 
 	readableKeys      = byHandler("lists what has key:read")
 	readableNodes     = byHandler("lists what has node:read")

@@ -102,6 +102,7 @@ var demands = []demand{
 	{"agent_prefix write ", "", []string{"POST hearsay/doctor {}"}},
 	{"operator read", "", []string{"GET agent/host", "GET /debug/pprof/", "HEAD /debug/pprof/symbol", "GET /debug/pprof/profile?seconds=1", "GET /debug/pprof/trace?seconds=0.001"}},
 	{"operator write", "", []string{"PUT agent/force-leave/none", "GET hearsay/retire", "POST hearsay/retire {}", "POST hearsay/bootstrap {}", "POST hearsay/demo/"}},
+	{"acl write", "", []string{"POST hearsay/maps/carts/remove {}"}},
 	{"keyring read", "", []string{"GET operator/keyring", "GET hearsay/keys", "GET hearsay/keys/status"}},
 	{"keyring write", "", []string{
 		"POST operator/keyring", "PUT operator/keyring", "DELETE operator/keyring",

@@ -5,6 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -194,6 +197,53 @@ func TestTheLaterKindYieldsAfterAPartition(t *testing.T) {
 		}
 		if faults := holder.Faults(); len(faults) > 0 {
 			t.Error(faults)
+		}
+	})
+}
+
+func TestOnlyTheNamedAgentsRemoveFilesThatTheyDoNotHold(t *testing.T) {
+	run(t, hearsaytest.Options{Nodes: 5, Disks: true}, func(t *testing.T, c cluster) {
+		var agents []*maps.Maps
+		for i := range 5 {
+			agents = append(agents, c.agent(i, "m"))
+		}
+		time.Sleep(time.Minute)
+		m := c.await(agents[0], nil)
+		for k := range 50 {
+			must(t, m.Put(t.Context(), fmt.Sprint(k), []byte("v")))
+		}
+		time.Sleep(time.Minute)
+		agents[0].AnswerRemovals(t.Context())
+		for i := 1; i <= 3; i++ { // the third is of a release that does not answer
+			must(t, agents[i].Close())
+			agents[i] = c.agent(i)
+		}
+		agents[2].AnswerRemovals(t.Context())
+		c.Crash(4)
+		time.Sleep(time.Minute)
+		want := func(states string, at ...int) {
+			t.Helper()
+			var ids, got []string
+			for _, i := range at {
+				ids = append(ids, c.Node(i).Self().ID.String())
+			}
+			all, err := agents[1].Remove(t.Context(), "m", ids)
+			must(t, err)
+			for _, f := range all {
+				got = append(got, f.Member+" "+f.State)
+			}
+			if strings.Join(got, ", ") != states {
+				t.Errorf("got %+v, want %s", all, states)
+			}
+		}
+		want("n0 held, n1 unused, n2 unused, n3 failed, n4 away")
+		want("n0 held, n2 removed, n3 failed", 0, 2, 3)
+		time.Sleep(time.Second)
+		want("n0 held, n1 unused, n3 failed, n4 away")
+		for i, wanted := range []int{1, 1, 0} {
+			if left, err := os.ReadDir(filepath.Join(c.Dir(i), "maps")); len(left) != wanted || err != nil {
+				t.Errorf("agent %d has %v, %v", i, left, err)
+			}
 		}
 	})
 }
