@@ -111,7 +111,9 @@ func TestDemo(t *testing.T) {
 	p.shows("The network may be partitioned")
 	p.choose("ada")
 	p.enabled("")
-	p.wait("the crash is no part of the partition", crash+` && /^\d+ members[^]*at the same time/m.test(document.querySelector(".troubles").innerText)`)
+	// Members that die before the agent suspects a partition may share a line with the crash.
+	const silent = `[...document.querySelectorAll(".troubles li")].some((li) => /\bdan\b/.test(li.innerText) && li.innerText.includes("not responding"))`
+	p.wait("the crash is no part of the partition", silent+` && /^\d+ members[^]*at the same time/m.test(document.querySelector(".troubles").innerText)`)
 	p.press("fact", "of 29 nodes have it so far")
 	p.press("fact", `"hello 6"`)
 	p.pathSays(`"hello 5"`, `Replaced by a later update: ada sets the key "demo/greeting" to "hello 6".`)
@@ -134,7 +136,8 @@ func TestDemo(t *testing.T) {
 	p.wait("the page ends on the healed write",
 		`document.querySelector("#trail h2").textContent.includes("hello 6") && document.querySelectorAll(".tree .played .knows").length === 29`)
 	p.wait("the repair is drawn", `document.querySelector(".tree .edge.repair") !== null`)
-	p.shows(" to pia, uma, zoe. Every shard has 3 copies again.")
+	p.wait("all holders own shards again", `document.querySelectorAll("#carts .shares .alive").length === 6`)
+	p.shows("Every shard has 3 copies again.")
 	p.readsEverythingBack()
 	p.photograph("healed.png")
 	p.choose("dan")
