@@ -36,3 +36,9 @@ func (m *Map[V]) PretendPause(d time.Duration) { m.part.(*host.Host).PretendPaus
 
 // Dedups returns the number of a member's deduplication records.
 func (m *Map[V]) Dedups() int { return m.part.(*host.Host).Dedups() }
+
+// WithProcessLimit returns options for a map in a process that has a memory limit.
+func WithProcessLimit[V any](opts Options[V], bytes int64) Options[V] {
+	opts.processLimit = bytes
+	return opts
+}

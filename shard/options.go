@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/hearsay-gossip/hearsay/internal/base/diskspace"
+	"github.com/hearsay-gossip/hearsay/internal/base/memlimit"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/shard/internal/call"
 	"github.com/hearsay-gossip/hearsay/shard/internal/host"
@@ -29,7 +30,6 @@ const (
 
 	nameMax       = 100 // leaves room for the rest of a topic
 	copiesDefault = 3
-	bytesDefault  = 1 << 30
 
 	// shardsDefault is part of the protocol. With more shards, members' shares would be more equal, but every change of
 	// members would take more messages.
@@ -79,10 +79,16 @@ type Options[V any] struct {
 	// [typed.ErrDecode] if it is unclear what has become of an element that has such a field. To avoid that, give the elements a unique
 	// field named ID or Key.
 	Codec typed.Codec[V]
-	// MaxBytes limits the memory for this member's copies; the default is 1 GiB. At the limit, writes that would add to them
+	// MaxBytes limits the memory for this member's copies. At the limit, writes that would add to them
 	// fail with [ErrFull]. A member exceeds its limit rather than refuse the keys of one that has failed or leaves for good,
 	// so leave room for that share. Its files take up to three times the memory that is in use. Writes also fail with ErrFull if that would leave
 	// the node less than 1 GiB, or a quarter of a smaller disk.
+	//
+	// By default, a map takes at most 1 GiB, and all such maps of a node together take at most half of the process's memory limit. That is
+	// the limit of its cgroup, or GOMEMLIMIT if that is lower. When they reach it, the caches evict, and only then are the other maps full.
+	//
+	// Keys and values lie outside Go's heap, so a full map adds up to 1.4 times its limit to the process. If the program sets GOMEMLIMIT, and on
+	// Windows, they are on the heap.
 	MaxBytes int64
 	// InMemory keeps the map off the disk, even if the node has a data directory. The map is then lost when all members stop. Set it if
 	// the directory does not outlive its process, since the others would wait for it. Files from earlier runs are set aside.
@@ -100,10 +106,11 @@ type Options[V any] struct {
 	Exposed bool
 
 	isAgent bool
-	// Tests use few shards, and disks that fail.
-	shards int
-	fs     snapshot.AppendFS
-	space  func(dir string) diskspace.Space
+	// Tests use few shards, little memory, and disks that fail.
+	processLimit int64
+	shards       int
+	fs           snapshot.AppendFS
+	space        func(dir string) diskspace.Space
 }
 
 // Later is an [Options.Merge] that keeps the later value, and so drops an acknowledged write.
@@ -145,12 +152,15 @@ var onViolation func(error)
 func (o Options[V]) config(name string, values coder[V]) host.Config {
 	cfg := host.Config{
 		Name: name, Shards: cmp.Or(o.shards, shardsDefault), Copies: cmp.Or(o.Copies, copiesDefault), TTL: o.TTL,
-		MaxBytes: cmp.Or(o.MaxBytes, bytesDefault), InMemory: o.InMemory, Cache: o.Cache, FS: o.fs,
+		MaxBytes: o.MaxBytes, ProcessLimit: memlimit.OfProcess, InMemory: o.InMemory, Cache: o.Cache, FS: o.fs,
 		Agent: o.isAgent, Exposed: o.Exposed, OnViolation: onViolation,
 	}
 	if cfg.FS == nil {
 		cfg.FS, _ = snapshot.OS().(snapshot.AppendFS) // it is one
 		cfg.Space = diskspace.Of
+	}
+	if o.processLimit > 0 {
+		cfg.ProcessLimit = func() int64 { return o.processLimit }
 	}
 	if o.space != nil {
 		cfg.Space = o.space
