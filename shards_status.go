@@ -81,22 +81,22 @@ func (inside) MapStatuses(n *Node) (all []sharding.Status) {
 	return all
 }
 
-// MapCards returns the encoded cards that some members have last published, by the name of the map. Members may be dead.
-func (inside) MapCards(n *Node, of []member.NodeID) map[string]map[member.NodeID][]byte {
-	cards := map[string]map[member.NodeID][]byte{}
+// MemberStatuses returns the encoded member statuses that some members have last published, by the name of the map. Members may be dead.
+func (inside) MemberStatuses(n *Node, of []member.NodeID) map[string]map[member.NodeID][]byte {
+	statuses := map[string]map[member.NodeID][]byte{}
 	driverOf(n).Read(func(l *driver.Loop) {
 		for _, id := range of {
 			l.Machine.EachMeta(id, func(key string, value []byte) {
-				name, isCard := strings.CutPrefix(key, sharding.CardPrefix)
-				if !isCard {
+				name, isOfMap := strings.CutPrefix(key, sharding.KeyPrefix)
+				if !isOfMap {
 					return
 				}
-				if cards[name] == nil {
-					cards[name] = map[member.NodeID][]byte{}
+				if statuses[name] == nil {
+					statuses[name] = map[member.NodeID][]byte{}
 				}
-				cards[name][id] = slices.Clone(value)
+				statuses[name][id] = slices.Clone(value)
 			})
 		}
 	})
-	return cards
+	return statuses
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 )
 
-func TestOtherNodesReadCardsAsMembersWriteThem(t *testing.T) {
+func TestOtherNodesReadStatusesAsMembersWriteThem(t *testing.T) {
 	ours := []place.Phase{place.Waiting, place.Greeting, place.Copying, place.Serving, place.Draining, place.Leaving, place.Gone}
 	theirs := []sharding.Phase{sharding.Waiting, sharding.Greeting, sharding.Copying, sharding.Serving, sharding.Draining, sharding.Leaving, sharding.Gone}
 	if !slices.EqualFunc(ours, theirs, func(a place.Phase, b sharding.Phase) bool { return uint8(a) == uint8(b) }) {

@@ -116,16 +116,16 @@ func TestAProgramsMapIsOpenOnlyWhileAllExposeIt(t *testing.T) {
 			t.Errorf("a map from an earlier lookup gives %q and %v", got, err)
 		}
 
-		// A client of the agent writes a newer card for the private member.
-		var card map[string]json.RawMessage
-		must(t, json.Unmarshal(c.Node(0).LastMetaOf(c.Node(2).Self().ID)["shard/m"], &card))
-		card["Exposed"], card["Revision"] = json.RawMessage("true"), json.RawMessage("999")
-		forged, err := json.Marshal(card)
+		// A client of the agent writes a newer member status for the private member.
+		var status map[string]json.RawMessage
+		must(t, json.Unmarshal(c.Node(0).LastMetaOf(c.Node(2).Self().ID)["shard/m"], &status))
+		status["Exposed"], status["Revision"] = json.RawMessage("true"), json.RawMessage("999")
+		forged, err := json.Marshal(status)
 		must(t, err)
 		must(t, c.Node(0).SetMeta(t.Context(), "shard/m", forged))
 		time.Sleep(time.Second)
 		if _, err := agent.Lookup("m"); !errors.Is(err, maps.ErrNotExposed) {
-			t.Errorf("after a card from another member, the lookup returns %v", err)
+			t.Errorf("after a member status from another member, the lookup returns %v", err)
 		}
 
 		must(t, private.Close(t.Context()))

@@ -120,11 +120,11 @@ func (s *Maps) judge(one *share) (isLast, isStalled bool) {
 }
 
 func (s *Maps) isServedElsewhere(name string) bool {
-	for id, text := range s.node.MetaByMember(sharding.CardPrefix + name) {
-		var card sharding.Card
+	for id, text := range s.node.MetaByMember(sharding.KeyPrefix + name) {
+		var status sharding.MemberStatus
 		m, _ := s.node.LookupID(id)
-		isCurrent := json.Unmarshal(text, &card) == nil && card.Epoch >= m.Epoch
-		if isCurrent && !m.Self && card.Phase == sharding.Serving {
+		isCurrent := json.Unmarshal(text, &status) == nil && status.Epoch >= m.Epoch
+		if isCurrent && !m.Self && status.Phase == sharding.Serving {
 			return true
 		}
 	}

@@ -358,8 +358,8 @@ func TestAHandOverShowsItsProgress(t *testing.T) {
 func TestAMemberThatDoesNotAnswerIsListedWithoutNumbers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{t: t, Cluster: hearsaytest.New(t, hearsaytest.Options{Nodes: 2})}
-		card := fmt.Sprintf(`{"Epoch":%d,"Phase":3}`, c.Node(1).Self().Epoch)
-		err := errors.Join(c.Node(1).SetMeta(t.Context(), "shard/carts", []byte(card)), c.Node(1).SetMeta(t.Context(), "shard/other", []byte("no card")))
+		status := fmt.Sprintf(`{"Epoch":%d,"Phase":3}`, c.Node(1).Self().Epoch)
+		err := errors.Join(c.Node(1).SetMeta(t.Context(), "shard/carts", []byte(status)), c.Node(1).SetMeta(t.Context(), "shard/other", []byte("no member status")))
 		if err != nil {
 			t.Fatal(err)
 		}

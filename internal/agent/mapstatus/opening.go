@@ -13,7 +13,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/member"
 )
 
-// A restarted holder has no card until it has read its files and its node is ready. Meanwhile it looks like a member that no longer
+// A restarted holder has no member status until it has read its files and its node is ready. Meanwhile it looks like a member that no longer
 // wants the map, which must not keep the map from being settled. So the reader asks such a member what its settings say.
 
 const (
@@ -53,7 +53,7 @@ func (r Reader) addOpening(ctx context.Context, all map[string][]holder, wanted 
 			for name, h := range expected {
 				i := slices.IndexFunc(shares, func(s Share) bool { return s.Name == name })
 				if i >= 0 {
-					h.card = sharding.Card{Agent: true, Cache: shares[i].Cache}
+					h.published = sharding.MemberStatus{Agent: true, Cache: shares[i].Cache}
 				}
 				mayBeOpening := err != nil && time.Since(startOf(&h.Member)) < openingMax
 				if i >= 0 || mayBeOpening {
@@ -85,7 +85,7 @@ func (r Reader) unopened(all map[string][]holder, wanted func(name string) bool)
 		if found[id] == nil {
 			found[id] = map[string]holder{}
 		}
-		found[id][name] = holder{Member: m, card: sharding.Card{Agent: isAgent}, isOpening: true}
+		found[id][name] = holder{Member: m, published: sharding.MemberStatus{Agent: isAgent}, isOpening: true}
 	}
 	for name, holders := range all { // these also know a member that has no keys
 		for s := range statuses(holders) {
@@ -105,7 +105,7 @@ func (r Reader) unopened(all map[string][]holder, wanted func(name string) bool)
 
 // hasClosed reports whether a member has closed or removed a map since it started.
 func (r Reader) hasClosed(m *hearsay.Member, name string) bool {
-	var card sharding.Card
-	text := r.Node.MetaOf(m.ID)[sharding.CardPrefix+name]
-	return json.Unmarshal(text, &card) == nil && card.Epoch >= m.Epoch && card.Phase == sharding.Gone
+	var status sharding.MemberStatus
+	text := r.Node.MetaOf(m.ID)[sharding.KeyPrefix+name]
+	return json.Unmarshal(text, &status) == nil && status.Epoch >= m.Epoch && status.Phase == sharding.Gone
 }

@@ -1,6 +1,6 @@
 // Package mapstatus shows operators the sharded maps of a cluster, including those that only programs hold.
 //
-// The cards in the metadata say which members have which maps. The numbers change too often for gossip, so the agent asks those
+// The member statuses in the metadata say which members have which maps. The numbers change too often for gossip, so the agent asks those
 // members when somebody wants to know (read.go, opening.go), and puts their answers together (summary.go).
 package mapstatus
 
@@ -37,9 +37,9 @@ var (
 // holder is a member of a map.
 type holder struct {
 	hearsay.Member
-	card   sharding.Card
-	status *sharding.Status // nil unless it has answered
-	// isOpening is set if the member is on its way to its first card, as while it reads its files.
+	published sharding.MemberStatus
+	status    *sharding.Status // nil unless it has answered
+	// isOpening is set if the member is on its way to its first member status, as while it reads its files.
 	isOpening bool
 	// failure says why the agent itself does not hold a map of its settings. It is empty for all other holders.
 	failure string
@@ -57,10 +57,10 @@ func holdersAmong(node *hearsay.Node, members []hearsay.Member) map[string][]hol
 		}
 	}
 	all := map[string][]holder{}
-	for name, cards := range door.Inside.MapCards(node, slices.Collect(maps.Keys(byID))) {
-		for id, text := range cards {
+	for name, statuses := range door.Inside.MemberStatuses(node, slices.Collect(maps.Keys(byID))) {
+		for id, text := range statuses {
 			h := holder{Member: *byID[id]}
-			if json.Unmarshal(text, &h.card) == nil && h.card.Epoch >= h.Epoch && h.card.Phase < sharding.Gone {
+			if json.Unmarshal(text, &h.published) == nil && h.published.Epoch >= h.Epoch && h.published.Phase < sharding.Gone {
 				all[name] = append(all[name], h)
 			}
 		}
@@ -87,7 +87,7 @@ func stoppedHolders(node *hearsay.Node) map[string][]holder {
 			runningFolder = folder
 			delete(all, held.Map)
 		case isExpectedBack(node, &m):
-			all[held.Map] = append(all[held.Map], holder{Member: m, card: sharding.Card{Agent: held.Agent}})
+			all[held.Map] = append(all[held.Map], holder{Member: m, published: sharding.MemberStatus{Agent: held.Agent}})
 		}
 	}
 	return all
@@ -138,14 +138,14 @@ type Reader struct {
 	NotHeld func() map[string]string
 }
 
-// holders also finds the maps that have no card: those of the node itself that have not begun or have failed, and those whose
+// holders also finds the maps that have no member status: those of the node itself that have not begun or have failed, and those whose
 // members have all stopped.
 func (r Reader) holders() map[string][]holder {
 	all := holdersAmong(r.Node, r.Node.Members())
 	setOwn := func(name string, own holder) {
 		own.Member = r.Node.Self()
 		if i := slices.IndexFunc(r.Shares, func(s Share) bool { return s.Name == name }); i >= 0 && own.failure == "" {
-			own.card.Agent, own.card.Cache = true, r.Shares[i].Cache
+			own.published.Agent, own.published.Cache = true, r.Shares[i].Cache
 		}
 		others := slices.DeleteFunc(all[name], func(h holder) bool { return h.Self })
 		all[name] = append(others, own)
@@ -156,7 +156,7 @@ func (r Reader) holders() map[string][]holder {
 		}
 	}
 	for _, own := range door.Inside.MapStatuses(r.Node) {
-		setOwn(own.Name, holder{card: sharding.Card{Phase: own.Phase, Cache: own.Cache}, status: &own})
+		setOwn(own.Name, holder{published: sharding.MemberStatus{Phase: own.Phase, Cache: own.Cache}, status: &own})
 	}
 	for name, cause := range r.notHeld() { // last, so that a map which fails meanwhile is not missed
 		setOwn(name, holder{failure: cause})

@@ -50,7 +50,7 @@ func summarize(name string, holders []holder, lookup func(member.NodeID) (hearsa
 	for i := range holders {
 		h := &holders[i]
 		m := rowOf(h)
-		out.OfAgents = out.OfAgents || h.card.Agent
+		out.OfAgents = out.OfAgents || h.published.Agent
 		out.Partial = out.Partial || h.isSilent()
 		if s := h.status; s != nil {
 			add(&out, s)
@@ -80,10 +80,10 @@ func summarize(name string, holders []holder, lookup func(member.NodeID) (hearsa
 func isCache(holders []holder) (is bool) {
 	for i := range holders {
 		h := &holders[i]
-		if h.failure == "" && !h.card.Cache {
+		if h.failure == "" && !h.published.Cache {
 			return false
 		}
-		is = is || h.card.Cache
+		is = is || h.published.Cache
 	}
 	return is
 }
@@ -113,7 +113,7 @@ func (h *holder) phase() sharding.Phase {
 	if h.status != nil {
 		return min(h.status.Phase, sharding.Gone)
 	}
-	return h.card.Phase
+	return h.published.Phase
 }
 
 // isSilent reports whether a member may run, but has given no sign of it.
@@ -200,7 +200,7 @@ func judge(out *api.MapStatus, holders []holder) (summary string, isSettled bool
 	return "settled", true
 }
 
-// withAbsent adds the members that the holders miss, and that have no card any more.
+// withAbsent adds the members that the holders miss, and that have no member status any more.
 func withAbsent(rows []api.MapMember, holders []holder, lookup func(member.NodeID) (hearsay.Member, bool)) []api.MapMember {
 	for s := range statuses(holders) {
 		for _, absent := range s.Absent {

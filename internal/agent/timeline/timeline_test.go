@@ -465,7 +465,7 @@ func TestAProblemEndsOnlyIfItsMemberSaysSo(t *testing.T) {
 func TestAMemberThatLeavesAndReturnsIsRecorded(t *testing.T) {
 	withRig(t, func(r *rig) {
 		check(r.t, r.cluster.Node(1).Meta().Set(r.t.Context(), "rack", []byte("secret")))
-		check(r.t, r.cluster.Node(1).Meta().Set(r.t.Context(), sharding.CardPrefix+"carts", []byte("internal")))
+		check(r.t, r.cluster.Node(1).Meta().Set(r.t.Context(), sharding.KeyPrefix+"carts", []byte("internal")))
 		time.Sleep(time.Second)
 		_, err := r.cluster.Node(1).Leave(r.t.Context())
 		check(r.t, err)

@@ -70,7 +70,7 @@ func (r *rows) add(n notice, about int, newcomer bool) {
 	}
 	switch e.Kind {
 	case hearsay.MetaSet:
-		if strings.HasPrefix(e.Key, "hearsay/") || strings.HasPrefix(e.Key, sharding.CardPrefix) {
+		if strings.HasPrefix(e.Key, "hearsay/") || strings.HasPrefix(e.Key, sharding.KeyPrefix) {
 			return // what agents and the holders of a map tell each other
 		}
 	case hearsay.Left:

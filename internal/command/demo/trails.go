@@ -111,7 +111,7 @@ func titleOf(r *trace.Report, subject string) string {
 		return subject + " is declared dead"
 	case isAboutServices(r):
 		return subject + " publishes its services"
-	case strings.HasPrefix(r.Key, "hearsay/"), strings.Contains(r.Key, "\x00"), r.Kind != trace.Fact && strings.HasPrefix(r.Key, sharding.CardPrefix):
+	case strings.HasPrefix(r.Key, "hearsay/"), strings.Contains(r.Key, "\x00"), r.Kind != trace.Fact && strings.HasPrefix(r.Key, sharding.KeyPrefix):
 		return ""
 	case r.Kind == trace.Metadata:
 		return fmt.Sprintf("%s publishes %.40s = %.40q", subject, r.Key, r.Value)

@@ -20,6 +20,6 @@ func HidesRequests(ctx context.Context) bool { return ctx.Value(hideKey{}) != ni
 // Readers and handlers of all topics do not get such requests. These may hold keys and values, and their senders would wait for
 // the reader's answer, or take it for that of a member.
 func IsTopic(topic string) bool {
-	rest, hasPrefix := strings.CutPrefix(topic, CardPrefix)
+	rest, hasPrefix := strings.CutPrefix(topic, KeyPrefix)
 	return hasPrefix && strings.Contains(rest, "/")
 }

@@ -11,8 +11,8 @@ import (
 // Namespace has the internal facts about maps.
 const Namespace = "shard"
 
-// CardPrefix begins the keys of the metadata in which members describe their parts of maps.
-const CardPrefix = "shard/"
+// KeyPrefix begins the keys of the metadata in which members describe their parts of maps.
+const KeyPrefix = "shard/"
 
 // Site is what a node offers a map.
 type Site struct {

@@ -2,8 +2,8 @@ package sharding
 
 import "github.com/hearsay-gossip/hearsay/member"
 
-// Card has those fields of a member's card that nodes outside the map read.
-type Card struct {
+// MemberStatus has those fields of a member status that nodes outside the map read.
+type MemberStatus struct {
 	Epoch uint64
 	Phase Phase
 	Agent bool
@@ -11,7 +11,7 @@ type Card struct {
 }
 
 // HolderFact has those fields of a fact in [Namespace] that nodes outside the map read. The fact says that a member has keys of the
-// map. Unlike a card, it stays when the member leaves.
+// map. Unlike a member status, it stays when the member leaves.
 type HolderFact struct {
 	Map   string
 	ID    member.NodeID
@@ -34,11 +34,11 @@ const (
 )
 
 // StatusTopic returns the topic on which a member answers an empty request with its [Status], as JSON.
-func StatusTopic(name string) string { return CardPrefix + name + "/status" }
+func StatusTopic(name string) string { return KeyPrefix + name + "/status" }
 
 // LocateTopic returns the topic on which a member answers with a [Location], as JSON. The request is the position of a key on
 // the ring as 8 bytes, big-endian, so that the key itself does not travel.
-func LocateTopic(name string) string { return CardPrefix + name + "/locate" }
+func LocateTopic(name string) string { return KeyPrefix + name + "/locate" }
 
 // Location says which members should have a key.
 type Location struct {

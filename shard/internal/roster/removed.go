@@ -20,7 +20,7 @@ const removedMax = 64
 func ownStatuses(node *hearsay.Node) map[string]place.Status {
 	all := map[string]place.Status{}
 	for key, text := range node.Meta().All() {
-		name, isOfMap := strings.CutPrefix(key, sharding.CardPrefix)
+		name, isOfMap := strings.CutPrefix(key, sharding.KeyPrefix)
 		if !isOfMap {
 			continue
 		}

@@ -80,7 +80,7 @@ const (
 )
 
 // Topic returns a map's key in the metadata, which is also the prefix of its topics.
-func Topic(name string) string { return sharding.CardPrefix + name }
+func Topic(name string) string { return sharding.KeyPrefix + name }
 
 // RandomID returns a number that is not 0.
 func RandomID() uint64 { return rand.Uint64() | 1 }
