@@ -22,69 +22,69 @@ type keyLock struct {
 // queueMax and queueBytes bound the calls at one key lock. Further callers try again later.
 const queueMax, queueBytes = 1 << 14, 16 << 20
 
-func (g *keyLock) stopTimer() {
-	if g.timer != nil {
-		g.timer.Stop()
+func (lock *keyLock) stopTimer() {
+	if lock.timer != nil {
+		lock.timer.Stop()
 	}
 }
 
 // holdBack has a call wait if its key is locked, and reports whether it has.
 func (v *server) holdBack(c parked) bool {
-	g := v.locks[c.Key]
+	lock := v.locks[c.Key]
 	needsKey := c.Op == message.Lock || (c.Op.Writes() && c.Op != message.Withdraw)
 	switch {
-	case g == nil, !needsKey, c.Token != 0 && c.Token == g.token:
+	case lock == nil, !needsKey, c.Token != 0 && c.Token == lock.token:
 		return false
-	case len(g.queue) < queueMax && g.bytes < queueBytes:
+	case len(lock.queue) < queueMax && lock.bytes < queueBytes:
 		if c.Patience > 0 && c.deadline.IsZero() {
 			c.deadline = time.Now().Add(c.Patience)
 		}
-		g.queue, g.bytes = append(g.queue, c.keep()), g.bytes+c.Size()
+		lock.queue, lock.bytes = append(lock.queue, c.keep()), lock.bytes+c.Size()
 	default:
 		c.Refuse(message.Moved, "")
 	}
 	return true
 }
 
-func (v *server) lockKey(key string, g *keyLock) {
+func (v *server) lockKey(key string, lock *keyLock) {
 	if v.locks == nil {
 		v.locks = map[string]*keyLock{}
 	}
-	v.locks[key] = g
+	v.locks[key] = lock
 }
 
 // unlockKey releases a lock, and executes the calls that have waited, until one of them locks the key again.
-func (v *server) unlockKey(key string, g *keyLock) {
-	g.stopTimer()
+func (v *server) unlockKey(key string, lock *keyLock) {
+	lock.stopTimer()
 	delete(v.locks, key)
-	for i, c := range g.queue {
-		g.bytes -= c.Size()
+	for i, c := range lock.queue {
+		lock.bytes -= c.Size()
 		if !c.deadline.IsZero() && time.Now().After(c.deadline) { // running it would only delay those who still wait
 			c.Refuse(message.Moved, "")
 			continue
 		}
 		v.serve(c) // the primary may have stepped down with the call before
 		if next := v.locks[key]; next != nil && !v.hasEnded() {
-			next.queue, next.bytes = g.queue[i+1:], g.bytes
-			clear(g.queue[:i+1])
+			next.queue, next.bytes = lock.queue[i+1:], lock.bytes
+			clear(lock.queue[:i+1])
 			return
 		}
 	}
 }
 
-// grantLock gives a member the key's record, and keeps other writers out until it has made its swap. The record need not be secure,
+// grantLock gives a member the key's record, and keeps other writers out until it has made its swap. The record need not be committed,
 // since only a swap or a check confirms it to a caller.
 func (v *server) grantLock(c parked, found replica.Record) {
 	if v.locks[c.Key] == nil { // otherwise this is a retry
-		key, g := c.Key, &keyLock{token: c.Token}
-		g.timer = time.AfterFunc(message.LockLimit, func() {
+		key, lock := c.Key, &keyLock{token: c.Token}
+		lock.timer = time.AfterFunc(message.LockLimit, func() {
 			v.locked(func() {
-				if !v.hasEnded() && v.locks[key] == g {
-					v.unlockKey(key, g)
+				if !v.hasEnded() && v.locks[key] == lock {
+					v.unlockKey(key, lock)
 				}
 			})
 		})
-		v.lockKey(key, g)
+		v.lockKey(key, lock)
 	}
 	r, reply := v.host.describe(c, found)
 	r.Dot = replica.Dot{}
@@ -96,8 +96,8 @@ func (v *server) releaseLock(c parked) {
 	if c.Token == 0 || v.hasEnded() {
 		return
 	}
-	if g := v.locks[c.Key]; g != nil && g.token == c.Token {
-		v.unlockKey(c.Key, g)
+	if lock := v.locks[c.Key]; lock != nil && lock.token == c.Token {
+		v.unlockKey(c.Key, lock)
 	}
 }
 
@@ -115,12 +115,12 @@ func (v *server) runOperation(c parked, old replica.Record) {
 		return
 	}
 	c = c.keep()
-	g := new(keyLock)
-	v.lockKey(c.Key, g)
+	lock := new(keyLock)
+	v.lockKey(c.Key, lock)
 	go func() {
 		edit, result, failure := message.Edit{}, "", message.Response{Status: message.Failed, Value: "the operation has ended its goroutine"}
 		defer v.host.evict()
-		defer v.locked(func() { v.finishOperation(c, g, old, edit, result, failure) })
+		defer v.locked(func() { v.finishOperation(c, lock, old, edit, result, failure) })
 		edit, result, failure = v.host.evaluate(op.(Operation), c, old)
 	}()
 }
@@ -145,14 +145,14 @@ func (h *Host) evaluate(op Operation, c parked, old replica.Record) (edit messag
 	return edit, replica.ResultOf(old, result), failure
 }
 
-func (v *server) finishOperation(c parked, g *keyLock, old replica.Record, edit message.Edit, result string, failure message.Response) {
+func (v *server) finishOperation(c parked, lock *keyLock, old replica.Record, edit message.Edit, result string, failure message.Response) {
 	if v.hasEnded() {
 		c.Refuse(message.Moved, "")
 		return
 	}
 	switch {
 	case v.Copy().Get(c.Key) != old: // it has expired, or been evicted or loaded
-		g.queue, g.bytes = append([]parked{c}, g.queue...), g.bytes+c.Size()
+		lock.queue, lock.bytes = append([]parked{c}, lock.queue...), lock.bytes+c.Size()
 	case failure.Status != message.OK:
 		v.primary.RespondForKey(c.Call, failure, old)
 	case edit.Action == message.Leave:
@@ -163,6 +163,6 @@ func (v *server) finishOperation(c parked, g *keyLock, old replica.Record, edit 
 		v.write(c, old, edit, result, message.Now())
 	}
 	if !v.hasEnded() {
-		v.unlockKey(c.Key, g)
+		v.unlockKey(c.Key, lock)
 	}
 }

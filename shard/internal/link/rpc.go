@@ -36,8 +36,8 @@ type envelope[T any] struct {
 }
 
 // Handle answers the RPCs of this kind.
-func (l RPC[In, Out]) Handle(e *Endpoint, f func(ctx context.Context, from place.Status, body In) (Out, error)) {
-	e.handle(l.Name, l.Limit, func(ctx context.Context, payload []byte) ([]byte, error) {
+func (r RPC[In, Out]) Handle(e *Endpoint, f func(ctx context.Context, from place.Status, body In) (Out, error)) {
+	e.handle(r.Name, r.Limit, func(ctx context.Context, payload []byte) ([]byte, error) {
 		from, body, err := open[In](e, payload)
 		if err != nil {
 			return nil, err
@@ -68,12 +68,12 @@ func enclose[T any](e *Endpoint, to uint64, body T) []byte {
 }
 
 // Send sends an RPC to a peer, and returns the answer.
-func (l RPC[In, Out]) Send(ctx context.Context, p *Peer, body In) (answer Out, err error) {
-	timeout := l.Timeout
+func (r RPC[In, Out]) Send(ctx context.Context, p *Peer, body In) (answer Out, err error) {
+	timeout := r.Timeout
 	if timeout == 0 {
 		timeout = RequestTimeout
 	}
-	text, err := p.ask(ctx, l.Name, enclose(p.endpoint, p.Run, body), timeout)
+	text, err := p.ask(ctx, r.Name, enclose(p.endpoint, p.Run, body), timeout)
 	if err == nil {
 		err = json.Unmarshal(text, &answer)
 	}
@@ -82,7 +82,7 @@ func (l RPC[In, Out]) Send(ctx context.Context, p *Peer, body In) (answer Out, e
 
 // SendToStranger sends an RPC to a member of the cluster that may not have the map open. With detour, it goes through a random relay if
 // there is one, which works only for [Greeting].
-func (l RPC[In, Out]) SendToStranger(ctx context.Context, e *Endpoint, to member.NodeID, body In, detour bool) (answer Out, err error) {
+func (r RPC[In, Out]) SendToStranger(ctx context.Context, e *Endpoint, to member.NodeID, body In, detour bool) (answer Out, err error) {
 	var relays []*Peer
 	if detour {
 		relays = slices.DeleteFunc(e.roster.Relays(), func(p *Peer) bool { return p.ID == to || !p.isDirect() })
@@ -90,9 +90,9 @@ func (l RPC[In, Out]) SendToStranger(ctx context.Context, e *Endpoint, to member
 	var text []byte
 	payload := enclose(e, 0, body)
 	if len(relays) > 0 {
-		text, err = relays[rand.IntN(len(relays))].askFor(ctx, l.Name, relayed{target: to, payload: payload})
+		text, err = relays[rand.IntN(len(relays))].askFor(ctx, r.Name, relayed{target: to, payload: payload})
 	} else {
-		text, err = e.method(l.Name, 0).Call(ctx, e.node, to, payload)
+		text, err = e.method(r.Name, 0).Call(ctx, e.node, to, payload)
 	}
 	if err == nil {
 		err = json.Unmarshal(text, &answer)

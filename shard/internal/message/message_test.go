@@ -2,10 +2,13 @@ package message
 
 import (
 	"encoding/hex"
+	"encoding/json"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
+	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
@@ -35,6 +38,26 @@ func TestEncodingsAreStable(t *testing.T) {
 	check(t, Response{Dots: "d"}, (*Response).AppendTo, ReadResponse, "000000"+zero+"000004"+"0164")
 	if LoadIt != 14 {
 		t.Errorf("the last status has the number %d", LoadIt)
+	}
+}
+
+// The names in JSON are part of the protocol too, and some differ from those in Go.
+func TestNamesInJSONAreStable(t *testing.T) {
+	promise := Promise{Granted: true, Complete: true, Seen: replica.Vector{1: 2}, Writer: replica.Dot{Writer: 1, N: 2}, Saved: true, Next: []uint64{3}}
+	for _, c := range []struct {
+		value any
+		want  string
+	}{
+		{
+			Promises{Shards: []Promise{promise}, MayHaveHadKeys: true, Disk: 3},
+			`{"Shards":[{"Granted":true,"Seen":{"1":2},"Complete":true,"Pen":{"Writer":1,"N":2},"Saved":true,"Next":[3]}],"Bereaved":true,"Disk":3}`,
+		},
+		{Fetch{Claim: Claim{1, Term{2, 3}}, Extended: true}, `{"Shard":1,"Term":{"N":2,"Run":3},"Extended":true}`},
+		{place.Status{Disk: 1, Health: place.Failed, NamesNoPeer: true, Keeps: true}, `"Disk":1,"Health":2,"Unaware":true,"Keeps":true}`},
+	} {
+		if got, err := json.Marshal(c.value); err != nil || !strings.HasSuffix(string(got), c.want) {
+			t.Errorf("%T is %s, want %s", c.value, got, c.want)
+		}
 	}
 }
 

@@ -92,6 +92,14 @@ func (c Status) Compare(other Status) int {
 		cmp.Compare(c.Phase, other.Phase), cmp.Compare(c.Revision, other.Revision))
 }
 
+// Replaces reports whether a status is news to a member that has another of the same member. A member of release 0.12 drops the fields
+// that it does not know when it passes a status on, so a status with Relays, which all later holders set, replaces an equally old one without.
+func (c Status) Replaces(known Status) bool {
+	isFuller := c.Relays && !known.Relays
+	age := c.Compare(known)
+	return age > 0 || (age == 0 && isFuller)
+}
+
 // Precedes reports whether a member had the map before another. Clocks decide only if both or neither take data. A member that is
 // leaving may never have got that far.
 func (c Status) Precedes(other Status) bool {

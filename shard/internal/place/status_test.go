@@ -14,3 +14,10 @@ func TestALaterMemberNeverPrecedesOneThatServes(t *testing.T) {
 		}
 	}
 }
+
+func TestAMembersOwnStatusReplacesOneThatHasLostFieldsOnItsWay(t *testing.T) {
+	own, passedOn := Status{Revision: 2, Relays: true, Short: true}, Status{Revision: 2}
+	if !own.Replaces(passedOn) || passedOn.Replaces(own) || own.Replaces(own) || own.Replaces(Status{Revision: 3}) {
+		t.Error("the wrong status wins")
+	}
+}

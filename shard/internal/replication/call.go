@@ -223,6 +223,8 @@ func (p *Primary) release(w waiter) (isOver bool) {
 	isReadable := !w.isWrite && w.at <= p.readable
 	lacksOnlyFailedDisks := w.at <= p.replicated && p.lacksDisks
 	switch {
+	case p.shard.isBroken:
+		w.reply(message.Response{Status: message.Interrupted})
 	case w.at <= p.committed, isReadable:
 		w.reply(w.response)
 	case !lacksOnlyFailedDisks:

@@ -180,7 +180,8 @@ func (c *Claim) TakeOver(isFull bool, now uint64) Verdict {
 	if !c.stands() || !s.IsOwn() {
 		return Failed
 	}
-	if !c.hasLiveCopy() && s.view.Layout != r.view.Layout { // a member that was not asked may have the shard
+	haveMembersChanged := s.view.Layout != r.view.Layout
+	if haveMembersChanged && !c.hasLiveCopy() { // a member that was not asked may have the shard
 		return Failed
 	}
 	verdict, awaits := c.judge(isFull)

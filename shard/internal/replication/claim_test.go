@@ -66,6 +66,21 @@ func TestOverlappingClaimsOfOneMemberAreABug(t *testing.T) {
 	}
 }
 
+func TestABrokenShardAcknowledgesAndSavesNothing(t *testing.T) {
+	p := primaryOfThree(t)
+	p.giveDisks(5, 5, 5)
+	log := p.shard.log
+	p.shard.env = new(violations)
+	p.shard.assert(false, "all is well")
+	var got message.Response
+	p.RespondForKey(Call{Request: new(message.Request), Reply: func(r message.Response) { got = r }}, message.Response{}, "")
+	p.Propose(replica.ItemOf("k", ""))
+	p.shard.StepDown()
+	if got.Status != message.Interrupted || log.Ticket() != 0 {
+		t.Errorf("a read gets %+v, and the disk %d entries", got, log.Ticket())
+	}
+}
+
 func TestAClaimantCountsALossOfWhichItHasHeard(t *testing.T) {
 	for _, knower := range []string{"itself", "its peer"} {
 		a := claimant(t)

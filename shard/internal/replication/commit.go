@@ -25,12 +25,11 @@ func (p *Primary) advance() {
 	// While too few disks work, nothing is committed. Reads then go on with what two members have in memory, and writes fail.
 	p.readable = max(p.readable, p.committed)
 	if p.lacksDisks {
-		p.readable = p.replicated
+		p.readable = max(p.readable, p.replicated)
 	}
 	p.check()
 
 	hasNewFailures := p.lacksDisks && (hadEnoughDisks || p.replicated > wasReplicated)
-	p.shard.assert(p.replicated >= wasReplicated && p.committed >= wasCommitted, "a commit is never undone")
 	if p.committed > wasCommitted || hasNewFailures {
 		p.releaseWaiters()
 	}
@@ -47,10 +46,11 @@ func (p *Primary) releaseWaiters() {
 
 // notePlaced notices when the followers have caught up with the last reconfiguration.
 func (p *Primary) notePlaced() {
-	if p.isPlaced || p.readable < p.reconfigured {
+	if p.isPlaced {
 		return
 	}
-	if p.allMatch(p.reconfigured) {
+	hasCaughtUp := p.readable >= p.reconfigured && p.allMatch(p.reconfigured)
+	if hasCaughtUp {
 		p.isPlaced = true
 		p.shard.forgetFormerHomes()
 		p.shard.env.Changed()

@@ -5,7 +5,7 @@ type Durable struct {
 	shard *Shard
 	// synced is the last change that the disk has.
 	//
-	// Invariant: it never falls.
+	// Invariant: it never falls, since only passMarks sets it.
 	synced Index
 	// marks[:pending] are the indexes that the disk will have next, in order. A third mark replaces the second, so a disk that hangs takes
 	// no memory. That delays little, since one sync mostly covers both.

@@ -66,8 +66,25 @@ type Peer interface {
 }
 
 // assert checks an invariant. No order or loss of messages can make it fail.
+//
+// The call in which one fails runs on to its end, so the shard cuts itself off: it acknowledges nothing more, and gives its disk nothing more.
 func (s *Shard) assert(holds bool, invariant string) {
-	if !holds {
-		s.env.Violated(invariant)
+	if holds {
+		return
 	}
+	s.isBroken = true
+	if s.log != nil {
+		s.log = closedLog{}
+	}
+	s.env.Violated(invariant)
 }
+
+// closedLog takes the place of the disk of a broken shard. It drops all entries, and never syncs them.
+type closedLog struct{}
+
+func (closedLog) Synced() uint64                                                       { return 0 }
+func (closedLog) Notify(*Durable)                                                      {}
+func (closedLog) Ticket() uint64                                                       { return 1 }
+func (closedLog) Change(int, replica.Change) uint64                                    { return 1 }
+func (closedLog) Note(int, holders.Note) uint64                                        { return 1 }
+func (closedLog) Replace(int, *replica.Replica, *replica.Replica, holders.Note) uint64 { return 1 }

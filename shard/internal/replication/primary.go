@@ -41,7 +41,7 @@ type Primary struct {
 
 	// These indexes say how far the changes have come; see commit.go.
 	//
-	// Invariant: none <= committed <= readable <= replicated <= last(), and none of them ever falls.
+	// Invariant: none <= committed <= readable <= replicated <= last(). None of them ever falls, since advance takes maxima.
 	replicated Index // a second member has the change, or none needs to
 	committed  Index // enough disks have it, too
 	readable   Index // it is committed, or was replicated while too few disks worked

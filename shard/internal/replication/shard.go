@@ -35,7 +35,7 @@ type Shard struct {
 
 	// promised is the latest term of which this member knows. It refuses earlier ones.
 	//
-	// Invariant: it never falls.
+	// Invariant: it never falls, since only [Shard.Promise] sets it.
 	promised message.Term
 	// writer is the last dot of a writer that only this member may continue, or zero. It is usable if the copy has that dot. It is never
 	// saved, since a primary's disk may lack changes that the primary has sent.
@@ -66,6 +66,9 @@ type Shard struct {
 	advice message.Advice
 	// edition counts the events that make the answer to an earlier report obsolete.
 	edition uint64
+
+	// isBroken is set once an invariant has not held; see [Shard.assert].
+	isBroken bool
 }
 
 // New returns the shard with an ID, of which this member has nothing yet. [Shard.SetView] must be called before it gets any message.

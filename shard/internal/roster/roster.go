@@ -223,7 +223,7 @@ func (r *Roster) Learn(statuses ...place.Status) {
 	isNews := false
 	for _, c := range statuses {
 		isOwn := c.ID == r.self.ID && r.holds
-		if !isOwn && c.Phase != place.Waiting && c.Compare(r.statuses[c.ID].Status) > 0 {
+		if !isOwn && c.Phase != place.Waiting && c.Replaces(r.statuses[c.ID].Status) {
 			r.statuses[c.ID], isNews = heardStatus{Status: c, heard: time.Now()}, true
 		}
 	}
