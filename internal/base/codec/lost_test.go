@@ -171,7 +171,7 @@ func TestAnEmbeddedStructMustNotLoseItsData(t *testing.T) {
 
 // These have the fields that protoc-gen-go generates for the Opaque API and for the Open Struct API.
 //
-//nolint:revive,staticcheck,unused // the generator chooses the names
+//nolint:revive,unused // the generator chooses the names
 type (
 	opaqueMessage struct {
 		state           struct{ info *int }
