@@ -183,6 +183,25 @@ func TestMemberWithANewDiskDoesNotTakeTheMapForNew(t *testing.T) {
 	})
 }
 
+func TestHolderThatStopsRightAfterTheFirstWriteIsAwaited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 2, Disks: true})
+		first, err := shard.Open(t.Context(), c.Node(0), "m", fewShards(0))
+		if err == nil {
+			err = errors.Join(first.Put(t.Context(), "k", "v"), c.Restart(0))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		second, err := shard.Open(t.Context(), c.Node(1), "m", fewShards(0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _, err = second.Get(t.Context(), "k")
+		wantError(t, err, shard.ErrUnavailable, false)
+	})
+}
+
 func TestAbsentHolderIsGivenUp(t *testing.T) {
 	testsize.Medium(t)
 	for name, end := range map[string]func(f *fleet){

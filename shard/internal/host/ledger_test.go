@@ -226,7 +226,6 @@ func TestTheFactOfAStoppingMemberStaysUnlessItsFilesAreEmpty(t *testing.T) {
 	withIdleHost(t, 1, func(t *testing.T, _ *hearsaytest.Cluster, h *Host) {
 		h.disk = &disk{id: 1}
 		h.bytes.Store(1)
-		h.ledger.writeFact()
 		for _, isEmpty := range []bool{false, true} {
 			h.ledger.noteStop(h.view.Load(), isEmpty)
 			if HasFacts(h.node, "m") == isEmpty {

@@ -171,7 +171,7 @@ func (w *world) checkResponse(t *term, o *operation, r message.Response) {
 	if r.Awaits {
 		promised = o.caller
 	}
-	if !t.hasHad(c, promised, true) {
+	if !t.hasHad(c, promised) {
 		w.fail("%v acknowledges %v before enough copies and disks have it", t.primary, c)
 	}
 }
@@ -182,15 +182,16 @@ func (w *world) checkAwaited(n *node, r message.Response) {
 	}
 }
 
-// hasHad reports whether a change has had enough copies among the members of any view in which the primary has known it.
-func (t *term) hasHad(c *change, promised *node, needsDisks bool) bool {
+// hasHad reports whether a change has had enough copies, and enough disks, among the members of the views in which the primary has known it.
+// A change stays replicated when its follower is lost, so the two need not be the same view.
+func (t *term) hasHad(c *change, promised *node) bool {
 	views := t.views
 	if c.term == t {
 		views = views[c.view:]
 	}
-	return slices.ContainsFunc(views, func(v *replication.View) bool {
-		return t.hasCopies(v, c.dot, promised) && (!needsDisks || t.hasDisks(v, c.dot))
-	})
+	isReplicated := func(v *replication.View) bool { return t.hasCopies(v, c.dot, promised) }
+	isDurable := func(v *replication.View) bool { return v.Owner(0) == t.Run && t.hasDisks(v, c.dot) }
+	return slices.ContainsFunc(views, isReplicated) && slices.ContainsFunc(views, isDurable)
 }
 
 // counted returns the links to the followers of a view that are not still joining. regular lacks the stand-ins that the primary may have
@@ -276,7 +277,7 @@ func (w *world) checkAdvice(primary, member *node, from place.Status, held messa
 				w.fail("%v releases a copy with %v, which its follower %v lacks", primary, c, k.to)
 			}
 		}
-		if erasesDisk && !primary.term.hasHad(c, nil, true) {
+		if erasesDisk && !primary.term.hasHad(c, nil) {
 			w.fail("%v releases a disk with %v, which too few others have", primary, c)
 		}
 	}
