@@ -188,3 +188,55 @@ func TestAClosedConnectionGivesUpAPeerThatReadsNothing(t *testing.T) {
 		}
 	})
 }
+
+// coalescingStreams has streams that, once isOn is set, return two writes in one read, as TCP may.
+type coalescingStreams struct {
+	transport.Transport
+	isOn atomic.Bool
+}
+
+func (s *coalescingStreams) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	conn, err := s.Transport.Dial(ctx, to)
+	return coalescingStream{conn, s}, err
+}
+
+func (s *coalescingStreams) Accept() (net.Conn, error) {
+	conn, err := s.Transport.Accept()
+	return coalescingStream{conn, s}, err
+}
+
+type coalescingStream struct {
+	net.Conn
+	of *coalescingStreams
+}
+
+func (s coalescingStream) Read(b []byte) (int, error) {
+	first, err := s.Conn.Read(b)
+	if err != nil || !s.of.isOn.Load() {
+		return first, err
+	}
+	second, err := s.Conn.Read(b[first:])
+	return first + second, err
+}
+
+// TLS reads ahead, so each side has taken the other's end of TLS from the socket, but has not reported it.
+func TestSocketsCloseAlthoughNeitherSideHasReadToTheEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		place, err := mem.NewNetwork(mem.Options{Cut: func(_, _ netip.AddrPort) bool { return false }}).Listen(addrOf(1))
+		mustSucceed(t, err)
+		coalescing := &coalescingStreams{Transport: place}
+		streams := &narrowStreams{Transport: coalescing}
+		n := loopback(t, 1, func(c *Config) { c.Transport, c.Advertise = streams, "" })
+		near, far := connectNodes(t, n, n)
+		coalescing.isOn.Store(true)
+		mustSucceed(t, errorOf(io.WriteString(near, "request\n")), near.(interface{ CloseWrite() error }).CloseWrite())
+		synctest.Sleep(time.Second)
+		mustSucceed(t, errorOf(io.ReadFull(far, make([]byte, len("request")))), errorOf(io.WriteString(far, "answer\n")), far.Close())
+		synctest.Sleep(time.Second)
+		mustSucceed(t, errorOf(io.ReadFull(near, make([]byte, len("answer")))), near.Close())
+		synctest.Sleep(time.Minute)
+		if streams.open.Load() != 0 {
+			t.Error("the socket is still open")
+		}
+	})
+}

@@ -35,8 +35,7 @@ type conn struct {
 	stalled          chan struct{} // passes the turn to write to the goroutine, if a write has timed out
 	ended            chan struct{} // closed when cause is set
 	done             chan struct{} // closed when the socket is closed
-	sawEOF           atomic.Bool
-	writeClosed      bool // it belongs to the goroutine whose turn it is to write
+	writeClosed      bool          // it belongs to the goroutine whose turn it is to write
 
 	mu            sync.Mutex // never held while waiting
 	cause         error      // why calls fail; nil while the connection is open
@@ -81,7 +80,6 @@ func (c *conn) Read(b []byte) (int, error) {
 		n, err = 0, barred
 	}
 	if err == io.EOF { //nolint:errorlint // only the bare error is an orderly end
-		c.sawEOF.Store(true)
 		return n, err
 	}
 	return n, c.failure("read", err)

@@ -97,9 +97,16 @@ func (c *conn) finish() {
 	if c.sealed && c.closeWrite() != nil {
 		return
 	}
-	if c.flushRest() == nil && c.sealed && !c.sawEOF.Load() {
+	if c.flushRest() == nil && c.sealed && !c.hasPeerEnded() {
 		c.linger()
 	}
+}
+
+// hasPeerEnded reports whether the peer's end of TLS has been taken from the socket. TLS reads ahead, so it may hold that end
+// behind bytes that the program has not read. The read deadline of an ended connection has passed, so this does not wait.
+func (c *conn) hasPeerEnded() bool {
+	_, err := io.Copy(io.Discard, c.proven)
+	return err == nil
 }
 
 // flushRest sends the last bytes of a closed connection, for as long as the peer keeps reading.
