@@ -148,3 +148,24 @@ func TestLookupPrefersANamesakeOnlyWhenTheHolderIsSilent(t *testing.T) {
 		}
 	})
 }
+
+// Two agents on one host have the same name by default.
+func TestARestartedNodeDoesNotTakeItselfForTheReplacementOfANamesake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, dir := newVirtual(t), t.TempDir()
+		n := v.start(1, onDisk(dir))
+		time.Sleep(time.Second)
+		peer := v.start(2, func(c *Config) { c.Name, c.Epoch = n.Self().Name, 0 })
+		putFacts(t, n, 0, 1, 1)
+		time.Sleep(5 * time.Second)
+		dir = crashed(t, dir)
+		closeNode(t, n)
+		closeNode(t, peer) // as far as the node can tell, it may be running behind a partition
+
+		n = v.start(1, onDisk(dir))
+		time.Sleep(2 * time.Minute)
+		if cause := n.Freshness().Cause; cause != view.StaleNeverSynced {
+			t.Errorf("the cause of staleness is %q", cause)
+		}
+	})
+}
