@@ -64,7 +64,7 @@ func (a *audit) visit(parent *field, outer []reflect.Type) *loss {
 		case isEmbedded:
 			l = a.visit(f, outer)
 			if l == nil && sf.IsExported() && len(visibleFields(f.typ)) == 0 {
-				l = a.unstored(f, "an embedded %v has no exported field; give the field a name", f.typ)
+				l = a.unstored(f, "an embedded %v has no exported field; %s", f.typ, cureForOpaque(f.typ))
 			}
 		case !a.keeps(f):
 			l = a.unstored(f, "another field has the JSON name %q too; give them different names with tags", f.name)
@@ -74,6 +74,14 @@ func (a *audit) visit(parent *field, outer []reflect.Type) *loss {
 		}
 	}
 	return nil
+}
+
+// cureForOpaque says how to store an embedded struct without exported fields. A name helps only if a method encodes the struct.
+func cureForOpaque(t reflect.Type) string {
+	if firstMethod(reflect.PointerTo(t), encoders) != nil {
+		return "give the field a name"
+	}
+	return "keep its data in exported fields"
 }
 
 // keeps reports whether a field is stored, or an outer one shadows it.

@@ -155,7 +155,7 @@ func TestAnEmbeddedStructMustNotLoseItsData(t *testing.T) {
 	refused(t, &struct {
 		atomic.Int64
 		Name string
-	}{}, "field Int64")
+	}{}, "field Int64: it would be lost, because an embedded atomic.Int64 has no exported field; keep its data in exported fields, or exclude")
 
 	type Loop struct {
 		*Loop
