@@ -248,3 +248,12 @@ func TestATypeWithoutFaultsIsNotVisited(t *testing.T) {
 		t.Error("each value is checked")
 	}
 }
+
+func TestTheErrorForAnUnsupportedTypeNamesItsField(t *testing.T) {
+	type job struct {
+		Name   string
+		Cancel func()
+	}
+	refused(t, job{}, "field Cancel: json: unsupported type: func(); use another type, or exclude the field")
+	refused(t, struct{ Jobs []job }{[]job{{}}}, "field Jobs.0.Cancel: ")
+}

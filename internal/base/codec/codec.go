@@ -11,7 +11,10 @@ import (
 	"encoding/json/jsontext"
 	jsonv2 "encoding/json/v2"
 	"errors"
+	"fmt"
 	"reflect"
+	"slices"
+	"strings"
 )
 
 // ErrNoPlace is wrapped by the error of [JSON.EncodeWith] if an unknown field that is not empty would be lost.
@@ -36,7 +39,7 @@ func (JSON[T]) Encode(value T) ([]byte, error) {
 	if err != nil {
 		text, err = json.Marshal(boxed)
 		if err != nil {
-			return nil, err
+			return nil, explainUnsupported(boxed, err)
 		}
 	}
 	s := shapeOf(reflect.TypeFor[T]())
@@ -50,6 +53,21 @@ func (JSON[T]) Encode(value T) ([]byte, error) {
 		return nil, f
 	}
 	return text, nil
+}
+
+// explainUnsupported adds the field and a cure to the error of encoding/json for a type such as a function or a channel.
+func explainUnsupported(value any, err error) error {
+	unsupported, ok := errors.AsType[*json.UnsupportedTypeError](err)
+	if !ok {
+		return err
+	}
+	_, detailed := jsonv2.Marshal(value, json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false))
+	at, ok := errors.AsType[*jsonv2.SemanticError](detailed)
+	if !ok || at.GoType != unsupported.Type || at.JSONPointer == "" {
+		return err
+	}
+	path := strings.Join(slices.Collect(at.JSONPointer.Tokens()), ".")
+	return fmt.Errorf("field %.200s: %w; use another type, or exclude the field with the tag `json:\"-\"`", path, err)
 }
 
 // Decode does what [json.Unmarshal] does. In particular, it decodes null as the zero value of any type.
