@@ -130,6 +130,7 @@ type KVUndeletion struct {
 	// Plan identifies the values that can be restored. It is empty if there are none.
 	Plan string `json:"plan,omitempty"`
 	// Keys has the selected keys that have no value now, in their order. It is empty once the plan is carried out.
+	// Outside the prefixes of the agent's setting kv-history, a prefix with an asterisk may stand for many keys.
 	Keys []KVDeletedKey `json:"keys,omitempty"`
 	// Restored is how many keys were written.
 	Restored int `json:"restored"`

@@ -33,8 +33,8 @@ func (c *kvUndoCmd) undelete(t *terminal, terms client.Terms) error {
 		return err
 	}
 	var incomplete error
-	if failed := len(found.Keys) - restorable + found.Lost; failed > 0 {
-		incomplete = fmt.Errorf("%s cannot be restored", counted(failed, "key"))
+	if restorable < len(found.Keys) || found.Lost > 0 {
+		incomplete = errors.New("not all deleted keys can be restored")
 	}
 	if restorable == 0 && incomplete == nil {
 		return t.println("nothing to restore")

@@ -12,7 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/agent/acl"
 )
 
-var errPlanOutdated = refuse(http.StatusConflict, api.ReasonNoUndo, "nothing was changed: the deleted keys are no longer those that were listed")
+var errPlanOutdated = refuse(http.StatusConflict, api.ReasonNoUndo, "nothing was changed: the deleted keys are no longer those that were listed; repeat the undo")
 
 // undelete lists the keys that a deletion has removed, or restores them if the request names that list.
 func (h *hearsayTimeline) undelete(w http.ResponseWriter, r *http.Request, body api.KVUndeleteRequest) error {
@@ -37,7 +37,7 @@ func (h *hearsayTimeline) undelete(w http.ResponseWriter, r *http.Request, body 
 			}
 		}
 		if found.IsPartial {
-			addProblem(w, "keys outside the prefixes of this agent's setting kv-history are neither listed nor restored")
+			addProblem(w, "keys outside the prefixes of this agent's setting kv-history cannot be restored, and the list may lack some of them")
 		}
 		return ok(w, found.KVUndeletion)
 	}
@@ -51,7 +51,7 @@ func (h *hearsayTimeline) undelete(w http.ResponseWriter, r *http.Request, body 
 		case errors.Is(err, errChangedMeanwhile):
 			found.Rewritten++
 		case err != nil:
-			return withNote(err, fmt.Sprintf("; %d of %d keys were restored, and another undo restores the rest", found.Restored, len(found.Writes)))
+			return withNote(err, fmt.Sprintf("; restored %d of %s, and another undo restores the rest", found.Restored, counted(len(found.Writes), "key", "keys")))
 		default:
 			found.Restored++
 		}

@@ -33,6 +33,11 @@ type deletion struct {
 	Member   string    `json:"member,omitempty"`
 	Write    string    `json:"write"`
 	Accessor string    `json:"accessor,omitempty"`
+	place
+}
+
+// place identifies a key among those of a deletion. Its JSON form is stored.
+type place struct {
 	// Group is the same for the keys that were deleted together, and Number counts their kept values from 1.
 	Group  string `json:"group"`
 	Number int    `json:"number"`
@@ -109,10 +114,12 @@ func (t *Timeline) Deleted(ctx context.Context, f *Folder, since, until, now tim
 	inFolder := slices.DeleteFunc(slices.Clone(all), func(v *version) bool { return !f.has(string(v.Key)) })
 	isSelected := selection(inFolder, since, until)
 	last, selected, groups := make(map[string]*version), make(map[string]bool), make(map[string]bool)
+	var times []time.Time
 	for _, v := range inFolder {
 		last[string(v.Key)] = v
 		if isSelected(v) {
 			selected[string(v.Key)], groups[v.Deleted.Group] = true, true
+			times = append(times, v.Deleted.Time)
 		}
 	}
 	if len(selected) == 0 {
@@ -130,14 +137,45 @@ func (t *Timeline) Deleted(ctx context.Context, f *Folder, since, until, now tim
 			}
 		case v.Deleted != nil && !hasValue:
 			found.Others++
-		case selected[key]:
+		case selected[key], groups[v.Follows.Group]:
 			found.Rewritten++
 		}
+	}
+	if found.IsPartial {
+		if since.IsZero() && until.IsZero() {
+			since = slices.MinFunc(times, time.Time.Compare).Add(-longPauseMax)
+			until = slices.MaxFunc(times, time.Time.Compare).Add(longPauseMax)
+		}
+		found.Keys = append(found.Keys, t.deletedUnkept(ctx, f, since, until)...)
+		slices.SortFunc(found.Keys, func(a, b api.KVDeletedKey) int { return strings.Compare(a.Key, b.Key) })
 	}
 	if len(found.Writes) > 0 {
 		found.Plan = hex.EncodeToString(plan.Sum(nil)[:12])
 	}
 	return found, nil
+}
+
+// deletedUnkept returns the keys of a folder that were deleted in a time, and whose values are not kept. Only the entries
+// know of them, so a prefix with an asterisk stands for the keys of a summary.
+func (t *Timeline) deletedUnkept(ctx context.Context, f *Folder, since, until time.Time) []api.KVDeletedKey {
+	found := t.Read(ctx, Query{Since: since, Until: until, Limit: folderChangesMax, Keep: func(e *Entry) bool {
+		return f.covers(e) && !t.values.keeps(e.Key)
+	}})
+	keys := make(map[string]api.KVDeletedKey)
+	for i := range found.Entries {
+		e := &found.Entries[i]
+		key := api.KVDeletedKey{Key: e.Key, Time: e.Time, Writer: e.Member, Problem: "no prefix of the setting kv-history matches"}
+		_, hasValue := f.Facts.Get(e.Key)
+		switch {
+		case e.Kind == api.KindKeysChanged:
+			key.Key = max(e.Key, f.Prefix) + "*" // one of them begins with the other
+			key.Problem = "the timeline has only counted these changes, and the setting kv-history does not cover all such keys"
+		case e.Kind != keyDeleted || hasValue:
+			continue
+		}
+		keys[key.Key] = key
+	}
+	return slices.Collect(maps.Values(keys))
 }
 
 // add lists a deleted value, and reports whether it can be restored.
@@ -169,18 +207,19 @@ func selection(versions []*version, since, until time.Time) func(*version) bool 
 	return func(v *version) bool { return v.Deleted != nil && v.Deleted.Group == last.Group }
 }
 
-// countLost returns how many values of some groups are no longer among the versions. The oldest are dropped first, so the
-// highest number tells how many there were.
+// countLost returns how many values of some groups are no longer among the versions, other than those of keys that were
+// written again. The oldest are dropped first, so the highest number tells how many there were.
 func countLost(versions []*version, groups map[string]bool) (lost int) {
-	sizes := make(map[string]int)
+	sizes, known := make(map[string]int), make(map[place]bool)
 	for _, v := range versions {
-		if v.Deleted != nil && groups[v.Deleted.Group] {
-			sizes[v.Deleted.Group] = max(sizes[v.Deleted.Group], v.Deleted.Number)
-			lost--
+		for _, p := range []place{v.Follows, v.lastDeletion()} {
+			if groups[p.Group] {
+				sizes[p.Group], known[p] = max(sizes[p.Group], p.Number), true
+			}
 		}
 	}
 	for _, size := range sizes {
 		lost += size
 	}
-	return lost
+	return lost - len(known)
 }

@@ -176,3 +176,44 @@ func TestValuesThatFoundNoRoomAreCounted(t *testing.T) {
 		}
 	})
 }
+
+func TestAKeyThatWasWrittenOftenSinceItsDeletionIsNotLost(t *testing.T) {
+	withRig(t, func(r *rig) {
+		keys := r.fill("app/", 3)
+		r.deleteBelow(r.facts(), "app/")
+		for i := range 3 * versionsMax {
+			r.put(r.facts(), keys[0], fmt.Sprint(i))
+			if i == versionsMax/2 {
+				r.restart()
+			}
+		}
+		r.restart()
+		if found := r.expectDeleted("app/", time.Time{}, keys[1:]); found.Lost != 0 || found.Rewritten != 1 {
+			t.Errorf("%d values are lost, and %d keys were written again", found.Lost, found.Rewritten)
+		}
+	})
+}
+
+func TestAnUndoNamesTheDeletedKeysWhoseValuesAreNotKept(t *testing.T) {
+	for size, want := range map[int]string{0: "", 3: "zoo/0000 zoo/0002", 300: "zoo/*"} {
+		withRig(t, func(r *rig) {
+			r.fill("earlier/", 1)
+			r.deleteBelow(r.facts(), "earlier/")
+			keys := r.fill("app/", 2)
+			r.fill("zoo/", size)
+			time.Sleep(time.Minute)
+			r.deleteBelow(r.facts(), "")
+			r.put(r.facts(), "zoo/0001", "again")
+			var got []string
+			for _, k := range r.expectDeleted("", time.Time{}, keys).Keys {
+				isAmongMany := size > 3 && strings.HasPrefix(k.Key, "zoo/0")
+				if k.Problem != "" && !isAmongMany {
+					got = append(got, k.Key)
+				}
+			}
+			if strings.Join(got, " ") != want {
+				t.Errorf("of %d keys, %q cannot be restored, want %q", size, got, want)
+			}
+		})
+	}
+}

@@ -119,15 +119,18 @@ type Folder struct {
 
 func (f *Folder) has(key string) bool { return strings.HasPrefix(key, f.Prefix) && f.Shows(key) }
 
+// covers reports whether an entry is about a key of the folder, or is a summary that may include one.
+func (f *Folder) covers(e *Entry) bool {
+	if e.Kind == api.KindKeysChanged {
+		overlaps := strings.HasPrefix(f.Prefix, e.Key) || strings.HasPrefix(e.Key, f.Prefix)
+		return overlaps && f.ShowsAll(e.Key)
+	}
+	return isAboutOneKey(&e.TimelineEntry) && f.has(e.Key)
+}
+
 // FolderHistory is [Timeline.History] for the latest changes of all keys in a folder. It has no values.
 func (t *Timeline) FolderHistory(ctx context.Context, f *Folder) (api.KVHistory, []string) {
-	found := t.Read(ctx, Query{Limit: folderChangesMax, Keep: func(e *Entry) bool {
-		if e.Kind == api.KindKeysChanged {
-			overlaps := strings.HasPrefix(f.Prefix, e.Key) || strings.HasPrefix(e.Key, f.Prefix)
-			return overlaps && f.ShowsAll(e.Key)
-		}
-		return isAboutOneKey(&e.TimelineEntry) && f.has(e.Key)
-	}})
+	found := t.Read(ctx, Query{Limit: folderChangesMax, Keep: f.covers})
 	h := historyOf(f.Prefix, &found)
 	h.KeepsValues = t.values.keeps(f.Prefix)
 	for _, v := range t.allVersions() {

@@ -40,6 +40,16 @@ type version struct {
 	Next string `json:"next,omitempty"`
 	// Deleted is set if a deletion has ended the value. Release 0.12 has not recorded that.
 	Deleted *deletion `json:"deleted,omitempty"`
+	// Follows is the last deletion of the key before this value. It remains when later writes push the deleted value out.
+	Follows place `json:"follows,omitzero"`
+}
+
+// lastDeletion returns the place of the deletion that has ended a version, or else of the last one before it.
+func (v *version) lastDeletion() place {
+	if v.Deleted != nil {
+		return v.Deleted.place
+	}
+	return v.Follows
 }
 
 func (v *version) size() int { return len(v.Key) + len(v.Value) + versionOverhead }
@@ -111,6 +121,9 @@ func (s *values) note(old *version, c *hearsay.Change, isLate bool) {
 	if old != nil && !old.isRepeatedBy(c) { // a job that repeats a write pushes nothing out
 		s.serial++
 		old.Serial, old.Next = s.serial, next
+		if len(list) > 0 {
+			old.Follows = list[len(list)-1].lastDeletion()
+		}
 		s.replace(nil, old)
 		s.push(old)
 		return
