@@ -102,9 +102,9 @@ func (c *messageSendCmd) Run(t *terminal) error {
 	case err != nil, c.Wait == 0:
 		return err
 	case missing > 0 && report.Done:
-		return fmt.Errorf("%d of %d members did not confirm it: they are dead or unreachable", missing, report.Live)
+		return fmt.Errorf("%d of %s did not confirm it: they are dead or unreachable", missing, counted(report.Live, "member"))
 	case missing > 0:
-		return fmt.Errorf("%d of %d members have not confirmed it yet", missing, report.Live)
+		return fmt.Errorf("%s not confirmed it yet", membersHave(missing, report.Live))
 	case report.Stale != "":
 		return fmt.Errorf("the agent is stale (%s), so there may be more members than it has reached", escape(report.Stale))
 	case absent > 0:
@@ -130,14 +130,14 @@ func warnOfNobody(t *terminal, matched *int) {
 
 // describe says how many members have a message.
 func (c *messageSendCmd) describe(r *api.SendReport) string {
-	have := "have it"
+	have := membersHave(r.Reached, r.Live) + " it"
 	if (!c.direct() || c.absent(r) > 0) && (len(c.Node)+len(c.Tag) > 0 || c.Zone != "") {
-		have = "have it, to deliver it or to pass it on,"
+		have += ", to deliver it or to pass it on,"
 	}
 	if r.Done && r.Reached < r.Live {
-		return fmt.Sprintf("%d of %d members %s; the agent stopped waiting for the others after %s", r.Reached, r.Live, have, seconds(r.ElapsedSeconds))
+		return fmt.Sprintf("%s; the agent stopped waiting for the others after %s", have, seconds(r.ElapsedSeconds))
 	}
-	return fmt.Sprintf("%d of %d members %s after %s", r.Reached, r.Live, have, seconds(r.ElapsedSeconds))
+	return fmt.Sprintf("%s after %s", have, seconds(r.ElapsedSeconds))
 }
 
 // direct reports whether the message goes straight to the members that are named, and to

@@ -100,6 +100,14 @@ func width(rows [][]string) int {
 // counted returns a number of things, in the plural unless it is one.
 func counted(n int, thing string) string { return strconv.Itoa(n) + " " + tabular.Noun(n, thing) }
 
+// membersHave begins a sentence such as "2 of 3 members have", or "1 of 1 member has".
+func membersHave(some, all int) string {
+	if all == 1 {
+		return strconv.Itoa(some) + " of 1 member has"
+	}
+	return strconv.Itoa(some) + " of " + counted(all, "member") + " have"
+}
+
 // printJSON prints a value as indented JSON, without escaping HTML characters.
 func printJSON(w io.Writer, value any) error {
 	e := json.NewEncoder(w)

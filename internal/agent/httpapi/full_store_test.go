@@ -66,7 +66,7 @@ func TestAFullStoreNamesWhatFillsIt(t *testing.T) {
 	}
 	var largest largestPrefixes
 	for readable, want := range map[string]string{
-		"":      `; most is taken by 1 keys below "big/" (9007 bytes), 10 keys below "many/" (60 bytes), 1 keys without a slash (1000 bytes)`,
+		"":      `; most is taken by 1 key below "big/" (9007 bytes), 10 keys below "many/" (60 bytes), 1 key without a slash (1000 bytes)`,
 		"many/": `; most is taken by 10 keys below "many/" (60 bytes)`,
 		"none/": "",
 	} {

@@ -111,7 +111,7 @@ func TestAnImportIsRefusedWhileItIsSent(t *testing.T) {
 		`{"key":"a"}`:                                                                "want a list of entries",
 		``:                                                                           "want a list of entries",
 		`[] []`:                                                                      "want a list of entries",
-		`[{"key":"a"}`:                                                               "list ended early; the 1 entries before it were imported",
+		`[{"key":"a"}`:                                                               "list ended early; imported the 1 entry before it",
 	} {
 		if status, text := importInto(t, url, strings.NewReader(body)); status < 400 || status >= 500 || !strings.Contains(text, want) {
 			t.Errorf("%.40s: %d %s, want %s", body, status, text, want)

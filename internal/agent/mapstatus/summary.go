@@ -188,6 +188,8 @@ func judge(out *api.MapStatus, holders []holder) (summary string, isSettled bool
 		return "no answer from its only running member", false
 	case silent > 0:
 		return fmt.Sprintf("no answer from %d of %d members", silent, running), false
+	case opening > 0 && running == 1:
+		return "still being opened by its only running member", false
 	case opening > 0:
 		return fmt.Sprintf("still being opened by %d of %d members", opening, running), false
 	case out.Moving > 0:

@@ -308,7 +308,10 @@ func (p *page) tell(ctx context.Context, o order, kind trace.Kind, fits func(*se
 	defer cancel()
 	id, reached := c.trails.await(ctx, before, kind, c.places[i].identity.ID(), len(running))
 	spread := fmt.Sprintf("All %d running nodes have it.", len(running))
-	if reached < len(running) {
+	switch {
+	case len(running) == 1:
+		spread = "No other node is running."
+	case reached < len(running):
 		spread = fmt.Sprintf("%d of %d nodes have it so far. The others get it when they can be reached.", reached, len(running))
 	}
 	return outcome{Said: fmt.Sprintf("%s%s %s. %s", instead, name, did, spread), Trail: id}, nil

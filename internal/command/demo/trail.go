@@ -119,7 +119,7 @@ func (t *trail) shape(name func(int) string, hasReachedAll bool) string {
 		return ""
 	case passed > 0:
 		return fmt.Sprintf("%s told %s. The other %d received it from peer to peer, passed on by %s.", origin, tabular.Plural(direct, "node"), passed, tabular.Plural(len(relays), "node"))
-	case hasReachedAll:
+	case hasReachedAll && direct > 1:
 		return fmt.Sprintf("%s told all %d other nodes directly, because a cluster this small needs no relays.", origin, direct)
 	}
 	return fmt.Sprintf("%s told %s directly.", origin, tabular.Plural(direct, "node"))

@@ -32,6 +32,10 @@ var sentences = map[effect.Kind]func(s *step, own bool) string{
 			return "did not answer this node: TCP connection refused"
 		case s.Total == 0:
 			return "did not answer this node, which asked no helper"
+		case s.Total == 1 && s.Count == 0:
+			return "did not answer this node, whose only helper was silent"
+		case s.Total == 1:
+			return "did not answer this node; the only helper could not reach it either"
 		}
 		text := fmt.Sprintf("did not answer this node; %d of %d helpers could not reach it either", s.Count, s.Total)
 		if s.Count < s.Total {
@@ -102,6 +106,9 @@ var sentences = map[effect.Kind]func(s *step, own bool) string{
 		return text + fmt.Sprintf("; applications that report failures: %d (%d make it degraded)", s.Count, s.Total)
 	},
 	effect.MemberDefended: func(s *step, _ bool) string {
+		if s.Count == 1 {
+			return "serves another member well: the fault is on the side of this node"
+		}
 		return fmt.Sprintf("serves %d others well: the fault is on the side of this node", s.Count)
 	},
 	effect.MemberDegraded: func(s *step, _ bool) string { return "is degraded: " + degradedReason(s) },

@@ -16,7 +16,9 @@ func TestSentencesCountOneAndMany(t *testing.T) {
 		want         string
 	}{
 		{effect.ProbeFailed, 0, 0, "did not answer this node, which asked no helper"},
-		{effect.ProbeFailed, 1, 1, "did not answer this node; 1 of 1 helpers could not reach it either"},
+		{effect.ProbeFailed, 1, 1, "did not answer this node; the only helper could not reach it either"},
+		{effect.ProbeFailed, 0, 1, "did not answer this node, whose only helper was silent"},
+		{effect.MemberDefended, 1, 0, "serves another member well: the fault is on the side of this node"},
 		{effect.ProbeFailed, 2, 3, "did not answer this node; 2 of 3 helpers could not reach it either, and the others were silent"},
 		{effect.MemberAccused, 1, 2, "was not reached by n2: accuser 1 of 2 needed"},
 	} {

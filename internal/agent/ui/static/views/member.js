@@ -5,7 +5,7 @@ import { complaints, isNodeMaintenance } from "../checks.js";
 import { isLive, problemsInWords, stateOf, troubleOf } from "../cluster.js";
 import { badge, eventsLink, Maintenance, terms } from "../controls.js";
 import { fill, h, list, table } from "../dom.js";
-import { clock, duration } from "../format.js";
+import { clock, counted, duration } from "../format.js";
 import { followProblems } from "./members.js";
 import { externalNodePage, Offerings } from "./node.js";
 
@@ -85,7 +85,7 @@ export async function memberPage(place) {
 	followProblems(cluster, signal);
 	repeat(2000, signal, async () => {
 		const why = await get(`/v1/hearsay/explain/${first.id}`, signal);
-		note.textContent = why.steps.length === 0 ? "This agent has not suspected this member since its own start. For earlier times, see the Events page." : why.dropped > 0 ? `${why.dropped} older events have been discarded.` : "";
+		note.textContent = why.steps.length === 0 ? "This agent has not suspected this member since its own start. For earlier times, see the Events page." : why.dropped > 0 ? `This agent has discarded ${counted(why.dropped, "older event")}.` : "";
 		const told = gather(why.steps);
 		list(story, told, (s) => s.time + s.kind, steps, () => h("li"));
 		story.querySelectorAll("li").forEach((li, i) => {
