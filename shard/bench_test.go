@@ -21,16 +21,19 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
-// The benchmarks run three members in one process, on loopback and with encryption. Values have 100 bytes by default.
+// The benchmarks run three members by default, in one process, on loopback and with encryption. Values have 100 bytes by default.
 
 var benchValue = strings.Repeat("x", 100)
 
-var benchKeys = flag.Int("bench-keys", 10_000, "how many keys the map of a benchmark has")
+var (
+	benchKeys    = flag.Int("bench-keys", 10_000, "how many keys the map of a benchmark has")
+	benchMembers = flag.Int("bench-members", 3, "how many members it has")
+)
 
 func benchMaps(b *testing.B, opts shard.Options[string]) (maps []*shard.Map[string]) {
 	opts.Merge = shard.Later[string]
 	var seeds []string
-	for i := range 3 {
+	for i := range *benchMembers {
 		cfg := hearsay.LAN()
 		cfg.Name, cfg.Bind, cfg.Seeds = fmt.Sprint("n", i), "127.0.0.1:0", seeds
 		cfg.Ring, cfg.Logger = seal.DevRing("bench"), slog.New(slog.DiscardHandler)
@@ -181,7 +184,7 @@ func BenchmarkMemory(b *testing.B) {
 			runtime.Gosched()
 		}
 	}
-	b.ReportMetric((memoryInUse()-before)/(3*keys), "B/copy")
+	b.ReportMetric((memoryInUse()-before)/float64(len(maps)*keys), "B/copy")
 	b.ReportMetric(float64(maps[0].Stats().Bytes)/keys, "counted-B/copy")
 }
 
