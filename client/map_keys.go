@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -127,51 +126,6 @@ func (m Map) Watch(ctx context.Context, key string) iter.Seq2[api.MapEntry, erro
 				return
 			}
 			conditional.ifNoneMatch = e.ETag
-		}
-	}
-}
-
-// All yields the entries whose keys begin with a prefix, in no particular order. They are no snapshot of one moment. If they are
-// incomplete, the sequence ends with an error.
-func (m Map) All(ctx context.Context, prefix string) iter.Seq2[api.MapEntry, error] {
-	return m.list(ctx, url.Values{"prefix": {prefix}})
-}
-
-// Keys is [Map.All] without the values.
-func (m Map) Keys(ctx context.Context, prefix string) iter.Seq2[api.MapEntry, error] {
-	return m.list(ctx, url.Values{"prefix": {prefix}, "keys-only": {""}})
-}
-
-func (m Map) list(ctx context.Context, q url.Values) iter.Seq2[api.MapEntry, error] {
-	return func(yield func(api.MapEntry, error) bool) {
-		resp, err := m.c.send(ctx, http.MethodGet, withQuery(m.path+"/keys", q), nil)
-		if err == nil {
-			defer resp.Body.Close()
-			err = readListing(resp.Body, func(e api.MapEntry) bool { return yield(e, nil) })
-		}
-		if err != nil {
-			yield(api.MapEntry{}, err)
-		}
-	}
-}
-
-func readListing(from io.Reader, yield func(api.MapEntry) bool) error {
-	for lines := json.NewDecoder(from); ; {
-		var line struct {
-			api.MapEntry
-			api.MapListEnd
-		}
-		switch err := lines.Decode(&line); {
-		case errors.Is(err, io.EOF):
-			return fmt.Errorf("the listing is incomplete: %w", io.ErrUnexpectedEOF)
-		case err != nil:
-			return fmt.Errorf("the listing is incomplete: %w", err)
-		case line.Complete:
-			return nil
-		case line.Key == nil:
-			return &Error{Status: http.StatusServiceUnavailable, Reason: line.Reason, Message: "the listing is incomplete: " + line.Error}
-		case !yield(line.MapEntry):
-			return nil
 		}
 	}
 }

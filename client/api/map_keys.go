@@ -21,7 +21,8 @@ type MapEntry struct {
 type MapListEnd struct {
 	Complete bool   `json:"complete"`
 	Count    int    `json:"count"`            // of the lines before
-	Error    string `json:"error,omitempty"`  // why it is incomplete
+	Next     Bytes  `json:"next,omitzero"`    // if the limit has cut the listing: the key to pass as after
+	Error    string `json:"error,omitempty"`  // why it is incomplete otherwise
 	Reason   Reason `json:"reason,omitempty"` // likewise
 }
 

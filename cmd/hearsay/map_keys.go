@@ -222,7 +222,7 @@ func listMap(t *terminal, c *connection, name, prefix string, list mapListing) (
 		}
 		return nil
 	})
-	slices.SortFunc(entries, func(a, b api.MapEntry) int { return bytes.Compare(a.Key, b.Key) })
+	slices.SortFunc(entries, func(a, b api.MapEntry) int { return bytes.Compare(a.Key, b.Key) }) // for agents of release 0.12
 	return entries, err
 }
 

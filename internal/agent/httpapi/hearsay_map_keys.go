@@ -47,7 +47,7 @@ func (s *Server) mapKeyEndpoints() []endpoint {
 		{"GET", mapKeyPath, s.onMap(h.get), mapRead, ownState, "The value of a key of a map, with its ETag; with wait, as soon as If-None-Match no longer names that", "wait all", nil, nil},
 		{"PUT", mapKeyPath, s.onMap(h.put), mapWrite, ownState, "Set a key of a map to the body, if If-Match and If-None-Match hold; ttl=never removes its expiry", "ttl", anyBytes, struct{}{}},
 		{"DELETE", mapKeyPath, s.onMap(h.delete), mapWrite, ownState, "Delete a key of a map, if If-Match and If-None-Match hold", "", nil, struct{}{}},
-		{"GET", mapKeysPath, s.onMap(h.list), mapRead, ownState, "The keys and values of a map as JSON lines, of which the last says whether they are complete", "prefix keys-only", nil, nil},
+		{"GET", mapKeysPath, s.onMap(h.list), mapRead, ownState, "The keys and values of a map in order, as JSON lines, of which the last says whether they are complete", "prefix after limit keys-only", nil, nil},
 		{"GET", mapBackupPath, s.onMap(h.backup), mapRead, ownState, "A backup of a map, in the format of package shard", "", nil, nil},
 		{"PUT", mapRestorePath, s.onMap(h.restore), mapWrite, ownState, "Write the keys of the backup in the body to a map", "", anyBytes, struct{}{}},
 	}

@@ -148,7 +148,6 @@ func keysIn(listing iter.Seq2[api.MapEntry, error]) (keys []string, _ error) {
 		}
 		keys = append(keys, string(e.Key))
 	}
-	slices.Sort(keys)
 	return keys, nil
 }
 
@@ -177,6 +176,28 @@ func TestAKeyOfAMapIsTakenAsItIs(t *testing.T) {
 			if got := agents[0].want(200, "GET", path, "").Body.String(); got != want+"\n"+`{"complete":true,"count":1}`+"\n" {
 				t.Errorf("%s: %s", path, got)
 			}
+		}
+	})
+}
+
+func TestAListingOfAMapHasPages(t *testing.T) {
+	withMapAgents(t, 2, 1, maps.Config{}, func(t *testing.T, _ *hearsaytest.Cluster, agents []*mapAgent) {
+		for _, key := range []string{"b\xff", "b1", "a", "c", "b2"} {
+			agents[0].put(key, "v")
+		}
+		for query, want := range map[string]string{
+			"limit=2":                   `{"key":"a"} {"key":"b1"} {"complete":false,"count":2,"next":"b1"} `,
+			"after=b1&limit=2":          `{"key":"b2"} {"key":{"base64":"Yv8="}} {"complete":false,"count":2,"next":{"base64":"Yv8="}} `,
+			"after=b%FF&limit=2":        `{"key":"c"} {"complete":true,"count":1} `,
+			"prefix=b&after=b%FF":       `{"complete":true,"count":0} `,
+			"prefix=c&after=a&limit=99": `{"key":"c"} {"complete":true,"count":1} `,
+		} {
+			if got := strings.ReplaceAll(agents[1].want(200, "GET", "keys?keys-only&"+query, "").Body.String(), "\n", " "); got != want {
+				t.Errorf("%s: %s", query, got)
+			}
+		}
+		for _, limit := range []string{"0", "-1", "many"} {
+			agents[1].want(400, "GET", "keys?limit="+limit, "")
 		}
 	})
 }

@@ -3,17 +3,22 @@ package httpapi
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/pace"
 	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
+
+// readerPatience is how long a listing or a backup waits for its reader. Meanwhile it holds a turn and some pages, but no snapshot.
+const readerPatience = 5 * time.Minute
 
 // checkShards fails if a shard of a map is unavailable, while the answer can still have a status for that.
 func checkShards(r *http.Request, m maps.Map) error {
@@ -23,11 +28,13 @@ func checkShards(r *http.Request, m maps.Map) error {
 	return err
 }
 
-// list writes the entries whose keys begin with ?prefix=, one a line, and then an [api.MapListEnd].
+// list writes the entries whose keys begin with ?prefix= and sort behind ?after=, in order and one a line, and then an [api.MapListEnd].
+// It stops after ?limit= entries.
 func (h *hearsayMapKeys) list(w http.ResponseWriter, r *http.Request, m maps.Map) error {
 	q := r.URL.Query()
-	keysOnly, err := flagOf(q, "keys-only")
-	if err != nil {
+	keysOnly, errKeysOnly := flagOf(q, "keys-only")
+	limit, errLimit := limitIn(q, 1)
+	if err := cmp.Or(errKeysOnly, errLimit); err != nil {
 		return err
 	}
 	if err := h.listings.take(r); err != nil {
@@ -41,9 +48,14 @@ func (h *hearsayMapKeys) list(w http.ResponseWriter, r *http.Request, m maps.Map
 	if r.Method == http.MethodHead {
 		return nil
 	}
+	entries := m.All(r.Context(), q.Get("prefix"))
+	if q.Has("after") {
+		entries = m.After(r.Context(), q.Get("prefix"), q.Get("after"))
+	}
+	pace.WaitForReader(w, readerPatience)
 	out := bufio.NewWriterSize(w, pace.PartMax)
 	lines, end := json.NewEncoder(out), api.MapListEnd{Complete: true}
-	for e, err := range m.All(r.Context(), q.Get("prefix")) {
+	for e, err := range entries {
 		if err != nil {
 			refused := mapRefusal(err)
 			end.Complete, end.Error, end.Reason = false, refused.Problem.Error, refused.Reason
@@ -56,6 +68,10 @@ func (h *hearsayMapKeys) list(w http.ResponseWriter, r *http.Request, m maps.Map
 			return nil
 		}
 		end.Count++
+		if end.Count == limit {
+			end.Complete, end.Next = false, api.Bytes(e.Key)
+			break
+		}
 	}
 	if lines.Encode(end) == nil {
 		_ = out.Flush() // an error means that the client is gone
@@ -76,6 +92,7 @@ func (h *hearsayMapKeys) backup(w http.ResponseWriter, r *http.Request, m maps.M
 	if r.Method == http.MethodHead {
 		return nil
 	}
+	pace.WaitForReader(w, readerPatience)
 	out := &notingWriter{Writer: w}
 	err := m.Backup(r.Context(), out)
 	if err != nil && out.hasWritten {

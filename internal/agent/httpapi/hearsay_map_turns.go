@@ -9,8 +9,8 @@ import (
 
 // The limits on connections allow thousands of requests at once, which is too many for those that hold much memory.
 const (
-	// listingsMax is how many listings and backups an agent serves at once. Each holds up to 13 MB of pages.
-	listingsMax = 8
+	// listingsMax is how many listings and backups an agent serves at once. Each holds up to 4 MB of pages.
+	listingsMax = 24
 	// largeWritesMax is how many values of more than smallValueMax bytes an agent writes at once. They take up to 16 MiB.
 	largeWritesMax = 64
 	smallValueMax  = 32 << 10

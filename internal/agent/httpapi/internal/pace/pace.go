@@ -46,8 +46,9 @@ func Handler(next http.Handler) http.Handler {
 // pacedWriter writes an answer.
 type pacedWriter struct {
 	http.ResponseWriter
-	control *http.ResponseController
-	parts   int // that go out in one write, and have their time together
+	control  *http.ResponseController
+	parts    int           // that go out in one write, and have their time together
+	patience time.Duration // the least time for a write
 }
 
 // bulkParts is how many parts of a shared answer go out in one write. System calls are most of what its readers cost,
@@ -56,16 +57,26 @@ const bulkParts = 5
 
 // WriteInBulk makes w, or the pacedWriter that it wraps, write bulkParts at once.
 func WriteInBulk(w http.ResponseWriter) {
+	adjust(w, func(paced *pacedWriter) { paced.parts = bulkParts })
+}
+
+// WaitForReader lets each write of w, or of the pacedWriter that it wraps, take some time. It is for an answer that a client works through
+// while it reads. The client's kernel reopens its window only in large steps, so such a client seems to stall for minutes.
+func WaitForReader(w http.ResponseWriter, patience time.Duration) {
+	adjust(w, func(paced *pacedWriter) { paced.patience = patience })
+}
+
+func adjust(w http.ResponseWriter, change func(*pacedWriter)) {
 	switch w := w.(type) {
 	case *pacedWriter:
-		w.parts = bulkParts
+		change(w)
 	case interface{ Unwrap() http.ResponseWriter }:
-		WriteInBulk(w.Unwrap())
+		adjust(w.Unwrap(), change)
 	}
 }
 
 func (w *pacedWriter) extend() {
-	_ = w.control.SetWriteDeadline(time.Now().Add(time.Duration(w.parts) * PartTimeout))
+	_ = w.control.SetWriteDeadline(time.Now().Add(max(w.patience, time.Duration(w.parts)*PartTimeout)))
 }
 
 func (w *pacedWriter) rest() { _ = w.control.SetWriteDeadline(time.Time{}) }
