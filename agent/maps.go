@@ -6,11 +6,13 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
 	"github.com/hearsay-gossip/hearsay/internal/agent/mapstatus"
+	"github.com/hearsay-gossip/hearsay/internal/base/memlimit"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
 func (c *Config) validateMaps() error {
-	_, err := maps.ParseAll(c.Maps)
+	held, err := maps.ParseAll(c.Maps)
+	err = errors.Join(err, maps.CheckFit(held, memlimit.OfProcess()))
 	if len(c.Maps) > 0 && c.MaxMessageSize < maps.MessageMin {
 		err = errors.Join(err, fmt.Errorf("maps need a max-message-size of at least %d", maps.MessageMin))
 	}

@@ -53,3 +53,13 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestLimitsThatExceedThatOfTheProcessAreRefused(t *testing.T) {
+	all := []maps.Config{{MaxBytes: 200 << 20}, {}, {MaxBytes: 56 << 20, Cache: true}}
+	if err := maps.CheckFit(all, 256<<20); err != nil {
+		t.Error(err)
+	}
+	if err := maps.CheckFit(all, 255<<20); err == nil || !strings.Contains(err.Error(), "255 MiB") {
+		t.Errorf("got %v", err)
+	}
+}
