@@ -351,6 +351,7 @@ func (n *node) leave() {
 func (n *node) stop() {
 	if n.log != nil {
 		n.log.flush()
+		n.world.noteStop(n)
 	}
 	n.end()
 	if !n.shard.IsReleased() || n.log != nil && n.log.disk.hasFailed { // Close reports that

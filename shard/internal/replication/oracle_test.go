@@ -360,6 +360,16 @@ func (c *change) follows(earlier *change) bool {
 	return c == earlier
 }
 
+// noteStop notes the exception to guarantee 3 for a member that stops without an heir, and takes a write along that was never replicated.
+func (w *world) noteStop(n *node) {
+	for _, c := range w.changes {
+		isElsewhere := func(other *node) bool { return other != n && other.ever.Has(c.dot) }
+		if !c.isAcknowledged && n.log.disk.copy.Seen.Has(c.dot) && !slices.ContainsFunc(w.runs, isElsewhere) {
+			w.isLinearizable = false
+		}
+	}
+}
+
 // noteEnd notes the exceptions to guarantee 7 that the end of a run brings.
 func (w *world) noteEnd(n *node) {
 	if w.isAloneUnnoticed && !n.hasServed {
