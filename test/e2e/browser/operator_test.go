@@ -123,7 +123,7 @@ func (p *page) editsKeys(a *agent) {
 	a.send(p.t, http.MethodPost, "/v1/hearsay/kv/restore?keep-others", `{"hearsay_backup": 1, "entries": [{"key": "totals/deep/Hits", "type": "counter", "value": "50"}]}`)
 	p.visit("facts", "totals/")
 	p.enter(".search input", "hits")
-	p.click(`a[href="#/facts/totals/deep/Hits"]`)
+	p.click(`a[href^="#/facts/totals/deep/Hits?"]`)
 	p.shows("counter: 50")
 }
 
