@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/client"
@@ -43,6 +44,9 @@ func (c *kvHistoryCmd) Run(t *terminal) error {
 	}
 	if len(h.Changes) == 0 {
 		return fmt.Errorf("this agent knows no change of the key %q; for a folder, add --recurse", c.Key)
+	}
+	if strings.HasSuffix(c.Key, "/") && !c.JSON {
+		fmt.Fprintln(t.stderr, "hearsay: this is the history of one key; for a folder, add --recurse")
 	}
 	if h.More {
 		t.warn("older changes are left out")
@@ -137,6 +141,9 @@ func (c *kvUndoCmd) Run(t *terminal) error {
 		return usagef("--since, --until and --yes need --recurse")
 	}
 	origin, err := ask(t, &c.connection, func(ctx context.Context, cl *client.Client) (api.KVChange, error) { return cl.Undo(ctx, c.Key, terms) })
+	if client.ReasonOf(err) == api.ReasonNoUndo && strings.HasSuffix(c.Key, "/") {
+		return fmt.Errorf("%w; for a folder, add --recurse", err)
+	}
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ const followEvery = 500 * time.Millisecond
 
 type timelineCmd struct {
 	connection
-	Since   string `placeholder:"TIME" help:"Begin at this time: how long ago, such as 20m or 2d, or a time such as 14:05 or '2006-01-02 14:05' (default: an hour before the end)."`
+	Since   string `placeholder:"TIME" help:"Begin at this time: how long ago, such as 20m or 2d, or a time such as 14:05 or '2006-01-02 14:05' (default: an hour before the end, and at least an hour ago)."`
 	Until   string `placeholder:"TIME" help:"End at this time, and include all of its second, minute or day (default: now)."`
 	Node    string `placeholder:"NAME" help:"Show only this node, with its services, checks and writes."`
 	Service string `placeholder:"NAME" help:"Show only the service with this name or ID."`
@@ -60,7 +60,11 @@ func (c *timelineCmd) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	if c.Since == "" {
+	switch {
+	case c.Since != "":
+	case until.at.After(time.Now()): // as at the end of today
+		since = moment{}.hourBefore()
+	default:
 		since = until.hourBefore()
 	}
 	o.Since, o.Until = since.text, until.text

@@ -217,3 +217,25 @@ func TestAnUndoNamesTheDeletedKeysWhoseValuesAreNotKept(t *testing.T) {
 		})
 	}
 }
+
+func TestADeletionKeepsItsSummaryIfItIsUndoneAtOnce(t *testing.T) {
+	withRig(t, func(r *rig) {
+		keys := r.fill("app/dir/", 100)
+		time.Sleep(time.Minute)
+		r.deleteBelow(r.cluster.Node(1).Facts(""), "app/dir/")
+		time.Sleep(2 * time.Second)
+		r.fill("app/dir/", 100)
+		time.Sleep(time.Hour)
+		got := texts(read(r.t, r.Timeline, Query{}))
+		isOfDeletion := func(text string) bool {
+			return strings.Contains(text, " by "+r.cluster.Node(1).Self().Name) && strings.HasSuffix(text, allDeletions)
+		}
+		if !slices.ContainsFunc(got, isOfDeletion) {
+			t.Errorf("the entries are %q", got)
+		}
+		h, _ := r.History(r.t.Context(), keys[50], r.present(keys[50]))
+		if len(h.Changes) != 3 || slices.ContainsFunc(h.Changes, func(c api.KVChange) bool { return c.Kind == api.KindKeysChanged }) {
+			t.Errorf("a key that was set, deleted and set has the changes %+v", h.Changes)
+		}
+	})
+}

@@ -91,7 +91,8 @@ func (t *Timeline) History(ctx context.Context, key string, present *hearsay.Fac
 		}
 		return c
 	}
-	for _, v := range t.versions(key) {
+	versions := t.versions(key)
+	for _, v := range versions {
 		add(v)
 	}
 	if present != nil {
@@ -104,8 +105,21 @@ func (t *Timeline) History(ctx context.Context, key string, present *hearsay.Fac
 			h.Changes[earlier].Value, h.Changes[earlier].Flags = h.Changes[i].Value, h.Changes[i].Flags
 		}
 	}
+	if h.KeepsValues && len(versions) < versionsMax {
+		h.dropExplainedSummaries()
+	}
 	h.sort()
 	return h.KVHistory, found.Problems
+}
+
+// dropExplainedSummaries removes the summaries of folders in whose time an exact change lies.
+func (h *history) dropExplainedSummaries() {
+	all := slices.Clone(h.Changes)
+	h.Changes = slices.DeleteFunc(h.Changes, func(summary api.KVChange) bool {
+		return summary.Kind == api.KindKeysChanged && slices.ContainsFunc(all, func(c api.KVChange) bool {
+			return c.Kind != api.KindKeysChanged && !c.Time.Before(summary.First) && !c.Time.After(summary.Time)
+		})
+	})
 }
 
 // Folder is the keys that begin with a prefix, as one client may see them.

@@ -139,12 +139,15 @@ func (l *limiter) charge(now time.Time, s scope, cost time.Duration) {
 // hold adds a change to the summary of the first of some scopes, whose bucket is b.
 func (l *limiter) hold(now time.Time, b *bucket, e *Entry, object scope, scopes []scope) {
 	if b.held == nil {
-		b.held, b.object, b.outer = new(*e), object, slices.Clone(scopes)
-		b.held.ID = l.next()
-		b.held.Revision = 0
+		b.open(e, object, scopes, l.next())
 		b.window = min(max(2*b.window, windowMin), windowMax)
 		b.due = now.Add(b.window)
 		l.holding = append(l.holding, b)
+		return
+	}
+	if endsDeletion(b, e) {
+		l.closeSummary(now, b)
+		b.open(e, object, scopes, l.next()) // it takes the place of the closed one in holding, and its due time
 		return
 	}
 	old := *b.held
@@ -159,6 +162,19 @@ func (l *limiter) hold(now time.Time, b *bucket, e *Entry, object scope, scopes 
 	h.Changes = max(old.Changes, 1) + max(e.Changes, 1)
 	h.First = slices.MinFunc([]time.Time{old.begin(), e.begin()}, time.Time.Compare)
 	h.Time = slices.MaxFunc([]time.Time{old.Time, e.Time}, time.Time.Compare)
+}
+
+// open begins a summary with a change.
+func (b *bucket) open(e *Entry, object scope, scopes []scope, id uint64) {
+	b.held, b.object, b.outer = new(*e), object, slices.Clone(scopes)
+	b.held.ID, b.held.Revision = id, 0
+}
+
+// endsDeletion reports whether a change follows the deletion of a folder. That keeps a summary of its own, since its writer
+// would be lost among the writes that restore the keys. An outermost scope has no exception, because nothing limits its summaries.
+func endsDeletion(b *bucket, e *Entry) bool {
+	isLargeDeletion := b.held.Detail == allDeletions && b.held.Changes >= objects.burst
+	return isLargeDeletion && !isAllDeletions(e) && len(b.outer) > 1
 }
 
 // merge adds a summary to that of the first of some scopes.

@@ -31,7 +31,7 @@ var sentences = map[string]string{
 	"fact-set":            "{who} published the metadata {key}",
 	"fact-deleted":        "{who} deleted the metadata {key}",
 	"partition-suspected": "The network may be partitioned: {members} became unreachable at once",
-	"partition-over":      "The partition has healed",
+	"partition-over":      "A partition is no longer suspected",
 	"health-changed":      "The local health score of this agent is {count}, where 0 is healthy",
 	"paused":              "This agent's process was paused{detail}",
 	"self-refuted":        "This agent has refuted a suspicion by {by}",
