@@ -53,3 +53,13 @@ func TestMapsHoldBackARolloutButLeaveNoClientWithoutAnAgent(t *testing.T) {
 		}
 	}
 }
+
+func TestMapsThatExceedTheMemoryLimitAreRefused(t *testing.T) {
+	const maps = `--set-json=maps=["a",{"name":"b","maxBytes":"200Mi"},{"name":"c","cache":true,"maxBytes":"100Mi"}]`
+	_, err := helm(t, "template", "hearsay", "hearsay", maps, "--set=resources.limits.memory=300Mi")
+	must(t, err)
+	_, err = helm(t, "template", "hearsay", "hearsay", maps, "--set=resources.limits.memory=256Mi")
+	if err == nil || !strings.Contains(err.Error(), "less than the 300Mi") {
+		t.Errorf("got %v", err)
+	}
+}

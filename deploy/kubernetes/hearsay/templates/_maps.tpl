@@ -48,3 +48,16 @@ to three times that limit and 16 MiB, and maps leave the node 1 GiB, or a quarte
   {{- end }}
 {{- end }}
 {{- end }}
+
+{{- /* Fails if the maps' own limits add up to more than the memory limit of the container, with which the agent would not start. */}}
+{{- define "hearsay.requireMemoryForMaps" -}}
+{{- $sum := 0 }}
+{{- range regexFindAll ":max-bytes=[^:,;\\s]*" (get (include "hearsay.settings" . | fromJson) "maps") -1 }}
+  {{- $sum = add $sum (include "hearsay.bytes" (trimPrefix ":max-bytes=" .)) }}
+{{- end }}
+{{- $limits := get (.Values.resources | default dict) "limits" | default dict }}
+{{- $limit := include "hearsay.text" (get $limits "memory") }}
+{{- if and $sum $limit (lt (include "hearsay.bytes" (default "0" $limit) | int64) $sum) }}
+  {{- fail (printf "resources.limits.memory: %s is less than the %dMi of the maps' maxBytes; raise it, or lower those" $limit (div (add $sum 1048575) 1048576)) }}
+{{- end }}
+{{- end }}

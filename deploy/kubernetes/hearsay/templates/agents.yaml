@@ -68,3 +68,4 @@ spec:
 {{- include "hearsay.requireSingleCopy" . }}
 {{- include "hearsay.keepProtections" . }}
 {{- include "hearsay.requireRoomForMaps" . }}
+{{- include "hearsay.requireMemoryForMaps" . }}
