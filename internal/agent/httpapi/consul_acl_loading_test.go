@@ -23,10 +23,10 @@ func TestAnAgentThatIsNotLoadedChangesRulesUnlessItWouldHaveToGuess(t *testing.T
 	const refused = "no seed has answered"
 	a.check([]step{
 		{master, "PUT", "/v1/acl/token", `{"Policies": [{"ID": "` + h.policy + `"}]}`, 200, h.policy},
+		{master, "PUT", "/v1/acl/token", `{"NodeIdentities": [{"NodeName": "n", "Datacenter": "dc1"}]}`, 200, `"NodeName":"n"`},
 
 		{master, "PUT", "/v1/acl/token", `{"Policies": [{"Name": "` + h.policy + `"}]}`, 500, refused},
 		{master, "PUT", "/v1/acl/token", `{"Roles": [{"Name": "r"}]}`, 500, refused},
-		{master, "PUT", "/v1/acl/token", `{"NodeIdentities": [{"NodeName": "n", "Datacenter": "dc1"}]}`, 500, refused},
 		{master, "PUT", "/v1/acl/policy/" + h.policy, `{"Name": "` + h.policy + `", "Description": "changed"}`, 500, refused},
 		{master, "PUT", "/v1/acl/token/" + h.accessor, `{"Description": "changed"}`, 500, refused},
 		{master, "PUT", "/v1/acl/role", `{"Name": "new"}`, 500, refused},
