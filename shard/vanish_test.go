@@ -89,6 +89,31 @@ func TestASurvivorGoesOnBesideSilentHoldersAndSaysSo(t *testing.T) {
 	}
 }
 
+func TestRetiringSilentHoldersOneByOneCountsTheLoss(t *testing.T) {
+	withDisks(t, 5, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		both, third := f.writePastThird()
+		f.Partition(both)
+		for _, i := range both {
+			time.Sleep(time.Minute)
+			if !f.hasProblem("map-may-lack-writes") {
+				t.Errorf("nobody reports the doubt before n%d is retired", i)
+			}
+			f.retire(third, i)
+		}
+		time.Sleep(time.Minute)
+		if problems := f.at(f.ownerAt(third, "k")).Stats().Problems; !slices.Contains(problems, "map-keys-lost") {
+			t.Errorf("the key's owner has the problems %q", problems)
+		}
+	})
+}
+
+// ownerAt returns the node that one member takes for the owner of a key.
+func (f *fleet) ownerAt(i int, key string) int {
+	owner := f.at(i).Locate(key)[0]
+	running := f.Running()
+	return running[slices.IndexFunc(running, func(other int) bool { return f.Node(other).Self().ID == owner })]
+}
+
 func TestAHolderInAnotherZoneServesWhenAZoneHasCrashed(t *testing.T) {
 	withCluster(t, hearsaytest.Options{Nodes: 4, Disks: true, Config: zoned(2)}, shard.Options[string]{}, func(t *testing.T, f *fleet) {
 		f.fill(40, "v")

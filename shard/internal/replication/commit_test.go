@@ -178,6 +178,31 @@ func TestAReadOfADeletedKeyWaitsUntilTheDeletionIsCommitted(t *testing.T) {
 	}
 }
 
+func TestAShortStandInFollowsOnlyIfACommitNeedsIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		health    place.Health // of the regular follower
+		zone      string       // of the stand-in
+		followers int
+	}{
+		"two disks work":    {place.Working, "", 1},
+		"a disk has failed": {place.Failed, "", 2},
+		"it adds a zone":    {place.Working, "b", 2},
+	} {
+		p := primaryOfThree(t)
+		p.giveDisks(5)
+		regular := place.Status{Run: 4, Disk: 4, Phase: place.Serving, Health: c.health}
+		short := place.Status{Run: 5, Disk: 5, Phase: place.Serving, Zone: c.zone, Short: true}
+		v := p.shard.view
+		v.Homes[0] = []place.Home{{Run: 1}, {Run: 4}, {Run: 5, StandsIn: true}}
+		v.Statuses = map[uint64]place.Status{4: regular, 5: short}
+		v.Peers = map[uint64]Peer{4: &silentPeer{status: regular}, 5: &silentPeer{status: short}}
+		p.reconfigure()
+		if len(p.followers) != c.followers {
+			t.Errorf("%s: there are %d followers, want %d", name, len(p.followers), c.followers)
+		}
+	}
+}
+
 // A primary drops a full stand-in without telling it, so that would wait for its own copy in vain.
 func TestOnlyARegularFollowerWaitsForItsOwnCopy(t *testing.T) {
 	for _, standsIn := range []bool{false, true} {

@@ -396,7 +396,7 @@ func (n *node) reviewLedger() {
 			n.amend()
 		}
 	}
-	isWhole := s.IsPlaced() && !s.IsUnavailable()
+	isWhole := s.IsPlaced() && !s.IsUnavailable() && !s.IsDoubted()
 	if n.status.Phase == place.Serving && isWhole && n.ledger.IsOutdated(n.view) {
 		n.editLedger(func() {
 			for _, removed := range n.ledger.MarkAbsentBehind(n.view) {

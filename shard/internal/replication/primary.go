@@ -254,8 +254,7 @@ func (p *Primary) reconfigure() {
 				p.fullStandIn = peer
 				continue
 			}
-			addsNoRoom := home.StandsIn && peer.Status().Short
-			if addsNoRoom && len(p.followers) > 0 { // it is not needed as a second copy either
+			if home.StandsIn && peer.Status().Short && !p.needs(peer.Status()) { // it would add no disk with room
 				continue
 			}
 			f = newProgress(p, peer)
@@ -276,6 +275,13 @@ func (p *Primary) reconfigure() {
 	}
 	p.advance()
 	s.env.Changed()
+}
+
+// needs reports whether the followers that have been chosen so far lack a second disk that works, or a second zone that a member would add.
+func (p *Primary) needs(member *place.Status) bool {
+	self, d := &p.shard.view.Self, p.countDisks()
+	addsZone := member.Zone != self.Zone && !slices.ContainsFunc(p.followers, (*Progress).isInOtherZone)
+	return addsZone || d.all-d.failed < 2
 }
 
 // followerAt returns the progress of a peer, or nil if it is not among some followers or has been dismissed.

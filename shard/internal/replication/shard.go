@@ -242,7 +242,7 @@ func (s *Shard) discard(primary place.Status) {
 	}
 	s.install(replica.New(), holders.Note{Next: []uint64{primary.Holder()}})
 	s.complete, s.following = false, false
-	s.writer = replica.Dot{}
+	s.writer, s.recent = replica.Dot{}, message.Recent{}
 }
 
 // setNote saves whether the copy is complete, and which holders may have a later state. It reports whether the note has changed.

@@ -24,6 +24,9 @@ const (
 
 // noteHomes adds the homes of the present layout to those that may have writes which this member lacks.
 func (s *Shard) noteHomes() {
+	if s.recent.IsDoubted { // the list then has only the silent members, since this one is the primary of all others
+		return
+	}
 	homes := s.view.Homes[s.id]
 	hasDisk := func(home place.Home) bool { return s.view.Statuses[home.Run].Disk != 0 }
 	if !slices.ContainsFunc(homes, hasDisk) { // what crashed members had in memory never returns
@@ -53,6 +56,10 @@ func (s *Shard) forgetFormerHomes() {
 		s.noteHomes()
 	}
 }
+
+// IsDoubted reports whether this member has served the shard although silent members may have writes that it lacks. The ledger must
+// then not mark those as behind, or else nobody would count the loss when they are given up.
+func (s *Shard) IsDoubted() bool { return s.recent.IsDoubted }
 
 // gap describes the writes that the live copies of a claim may lack.
 type gap struct {
@@ -137,9 +144,10 @@ func (s *Shard) judgeGap(vanished holders.List) (_ Verdict, awaits string) {
 func (s *Shard) noteGap(g gap, v Verdict) {
 	switch v {
 	case Doubtful:
-		s.recent.Holders = with(s.recent.Holders, g.recent.Holders...)
-		s.recent.Primaries = with(s.recent.Primaries, g.recent.Primaries...)
-		s.recent.IsDoubted = true
+		s.recent = message.Recent{Primaries: g.recent.Primaries, IsDoubted: true}
+		for _, h := range g.vanished {
+			s.recent.Holders = append(s.recent.Holders, h.Disk)
+		}
 	case Whole, Partial:
 		s.recent.IsDoubted = false
 		s.forgetFormerHomes()
