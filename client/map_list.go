@@ -65,8 +65,11 @@ func (m Map) listPages(ctx context.Context, q url.Values, yield func(api.MapEntr
 		refusal, isRefused := errors.AsType[*Error](err)
 		isPaged, hasBegun := q.Has("limit"), q.Has("after")
 		mayLackPages := isRefused && refusal.Status == http.StatusBadRequest && isPaged && !hasBegun
-		isRestarting := pause > mapPauseMin && Retryable(err) // the connection has broken before
-		isBroken := (!isRefused && !errors.Is(err, errRepeated)) || isRestarting
+		isDisconnected := !isRefused && !errors.Is(err, errRepeated)
+		isRestarting := pause > mapPauseMin // the connection has broken before
+		// An agent reports unavailable keys only after it has waited for them, so only a restart is a reason to ask again.
+		isPassing := Retryable(err) && (isRestarting || ReasonOf(err) != api.ReasonUnavailable)
+		isBroken := isDisconnected || isPassing
 		canContinue := isPaged && hasBegun && isBroken && pause <= mapPauseMax
 		switch {
 		case err == nil && hasMore:

@@ -41,21 +41,29 @@ func (h *hearsayMapKeys) list(w http.ResponseWriter, r *http.Request, m maps.Map
 		return err
 	}
 	defer h.listings.release()
-	if err := checkShards(r, m); err != nil {
-		return err
-	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	if r.Method == http.MethodHead {
-		return nil
+		return checkShards(r, m)
 	}
-	entries := m.All(r.Context(), q.Get("prefix"))
+	// The first entry needs an answer for every shard, so a failure until then can still have its status.
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	impatience := time.AfterFunc(mapPatience, func() { cancel(context.DeadlineExceeded) })
+	defer impatience.Stop()
+	entries := m.All(ctx, q.Get("prefix"))
 	if q.Has("after") {
-		entries = m.After(r.Context(), q.Get("prefix"), q.Get("after"))
+		entries = m.After(ctx, q.Get("prefix"), q.Get("after"))
 	}
 	pace.WaitForReader(w, readerPatience)
 	out := bufio.NewWriterSize(w, pace.PartMax)
 	lines, end := json.NewEncoder(out), api.MapListEnd{Complete: true}
 	for e, err := range entries {
+		if end.Count == 0 {
+			impatience.Stop()
+			if err != nil {
+				return errors.Join(context.Cause(ctx), err)
+			}
+		}
 		if err != nil {
 			refused := mapRefusal(err)
 			end.Complete, end.Error, end.Reason = false, refused.Problem.Error, refused.Reason

@@ -87,7 +87,8 @@ func (c *Caller) List(ctx context.Context, prefix, from string, yield func(messa
 		if err != nil || !yield(e) {
 			return err
 		}
-		if len(p.rest.Rest) <= p.half {
+		isDue := len(p.rest.Rest) <= p.half
+		if isDue && len(p.shards) > 1 { // an owner of 0.12 has a page for each shard, and a second for each would double the memory
 			l.readAhead(ctx, p)
 		}
 		if p.advance() {
