@@ -105,7 +105,7 @@ func (n *node) serve(o *operation, q *message.Request, respond func(_ message.Re
 	}
 	basis, term := w.lastChange(s.Copy(), q.Key), n.term
 	c := replication.Call{Request: q, Reply: func(r message.Response) {
-		w.afterStep(func() { w.checkResponse(term, o, r) })
+		w.afterStep(func() { w.checkResponse(term, o, r, basis) })
 		respond(r, basis)
 	}}
 	if p.Admit(c) != replication.Admitted {

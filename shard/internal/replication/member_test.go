@@ -405,7 +405,9 @@ func (n *node) reviewLedger() {
 		})
 	}
 	if s.Copy().Len() > 0 && !n.isClosing() && w.facts.Find(n.status.Disk) == nil {
-		w.facts.Add(holders.Holder{Disk: n.status.Disk, ID: n.status.ID, Epoch: n.status.Epoch, Name: n.machine.name, Behind: true, Unseen: true})
+		w.facts.Add(holders.Holder{
+			Disk: n.status.Disk, ID: n.status.ID, Epoch: n.status.Epoch, Name: n.machine.name, Zone: n.status.Zone, Behind: true, Unseen: true,
+		})
 	}
 }
 

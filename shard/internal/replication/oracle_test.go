@@ -151,8 +151,20 @@ func (o *operation) changeOf(r message.Response) *change {
 }
 
 // checkResponse checks guarantee 1 when a primary responds to a write, be it the first attempt or a retry.
-func (w *world) checkResponse(t *term, o *operation, r message.Response) {
-	if r.Status != message.OK || !o.Op.Writes() {
+// A read must likewise rest on a replicated change, which is its basis.
+func (w *world) checkResponse(t *term, o *operation, r message.Response, basis *change) {
+	if r.Status != message.OK {
+		return
+	}
+	var promised *node // the member whose copy will have the change before the caller returns
+	if r.Awaits {
+		promised = o.caller
+	}
+	if !o.Op.Writes() {
+		isReplicated := func(v *replication.View) bool { return t.hasCopies(v, basis.dot, promised) }
+		if basis != nil && !slices.ContainsFunc(t.views, isReplicated) {
+			w.fail("%v answers %v by %v, which no other member has had", t.primary, o, basis)
+		}
 		return
 	}
 	c := o.changeOf(r)
@@ -167,10 +179,6 @@ func (w *world) checkResponse(t *term, o *operation, r message.Response) {
 		}
 	}
 	c.wasOnOneDisk = disks == 1
-	var promised *node // the member whose copy will have the change before the caller returns
-	if r.Awaits {
-		promised = o.caller
-	}
 	if !t.hasHad(c, promised) {
 		w.fail("%v acknowledges %v before enough copies and disks have it", t.primary, c)
 	}

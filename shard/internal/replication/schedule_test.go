@@ -298,15 +298,27 @@ func (s *schedule) isSettled() bool {
 	return len(running) > 1
 }
 
-// drawCrash crashes a member. If three or more run with disks, a second may crash with it.
+// drawCrash crashes a member. If three or more run with disks, a second may crash with it, after a write that a third has missed.
 func (s *schedule) drawCrash(n *node) {
-	n.crash()
-	others := s.running()
-	if s.hasDisks && len(others) > 1 && s.oneIn(3) {
-		s.isLinearizable = false
-		s.isAloneUnnoticed = len(others) == 2
-		s.hasEndedUnsaved = s.hasEndedUnsaved || s.isAloneUnnoticed
-		others[s.random.IntN(len(others))].crash()
+	others := slices.DeleteFunc(s.running(), func(other *node) bool { return other == n })
+	if !s.hasDisks || len(others) < 2 || s.oneIn(2) {
+		n.crash()
+		return
+	}
+	s.random.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	s.lagging = others[1]
+	n.call(message.Put, "x", s.nextValue())
+	for range s.random.IntN(60) {
+		s.step()
+	}
+	s.lagging, s.isLinearizable = nil, false
+	if len(others) == 2 { // the survivor is alone, and the two cannot save that
+		s.isAloneUnnoticed, s.hasEndedUnsaved = true, true
+	}
+	for _, victim := range []*node{n, others[0]} {
+		if victim.isRunning() {
+			victim.crash()
+		}
 	}
 }
 

@@ -25,6 +25,7 @@ type world struct {
 	events   []event
 	retries  []event // which wait for a pause, and so are less likely to come next
 	stalled  any     // the source whose events are held back, or nil
+	lagging  *node   // a member that gets no messages, too briefly to be suspected; it may be nil
 	loss     int     // one in so many messages is lost, or none if it is 0
 
 	clock   uint64
@@ -119,7 +120,7 @@ func (w *world) send(from, to *node, deliver, lose func()) {
 
 // reaches reports whether a message arrives now. Its sender may have crashed since it left.
 func (w *world) reaches(from, to *node) bool {
-	return to.isRunning() && from.machine.side == to.machine.side && !w.oneIn(w.loss)
+	return to.isRunning() && to != w.lagging && from.machine.side == to.machine.side && !w.oneIn(w.loss)
 }
 
 // partition puts each machine on a side. The failure detectors notice that later.
