@@ -219,6 +219,7 @@ func (k *link) deliver(f *replication.Progress, part replication.Part) {
 			w.log("%v->%v append %v", k.from, k.to, part.Changes)
 		}
 		verdict = k.to.shard.HandlePart(part.Part)
+		w.checkAck(k.to, part.Part, verdict)
 		if l := k.to.log; l != nil && l.Ticket() > l.synced {
 			ticket = l.Ticket()
 		}

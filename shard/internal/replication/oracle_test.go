@@ -184,6 +184,15 @@ func (w *world) checkResponse(t *term, o *operation, r message.Response, basis *
 	}
 }
 
+// checkAck checks that a follower accepts only the changes of its promised term, and that it then has them.
+func (w *world) checkAck(n *node, part message.Part, verdict message.Verdict) {
+	isMissing := func(c replica.Change) bool { return !n.shard.Copy().Seen.Has(c.Dot) }
+	isWrong := part.Term != n.shard.Promised() || slices.ContainsFunc(part.Changes, isMissing)
+	if verdict == message.Accepted && isWrong {
+		w.fail("%v has promised %v and has %v, but accepts changes of %v", n, n.shard.Promised(), n.shard.Copy().Seen, part.Term)
+	}
+}
+
 func (w *world) checkAwaited(n *node, r message.Response) {
 	if r.Status == message.OK && !n.shard.Copy().Seen.Has(r.Dot) {
 		w.fail("%v returns before its copy has %v", n, r.Dot)
