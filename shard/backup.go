@@ -5,15 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
-	"sync/atomic"
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/backup"
+	"github.com/hearsay-gossip/hearsay/shard/internal/call"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 )
-
-// restoresAtOnce is how many writes a restore has in flight, so that they share round trips and syncs.
-const restoresAtOnce = 256
 
 // Backup writes all keys of the map to w, with their values and expiry times. The map goes on serving, so the file has what [Map.All]
 // would yield. It fails if a shard is unavailable, and [Map.Restore] then reports the file as truncated. The file is not encrypted.
@@ -34,41 +30,16 @@ func (m *Map[V]) Backup(ctx context.Context, w io.Writer) error {
 // that have expired already are skipped. If the file is truncated or damaged, or a write fails, the error says how many keys Restore has
 // written until then. It can be repeated.
 func (m *Map[V]) Restore(ctx context.Context, r io.Reader) error {
-	writing, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	entries := make(chan message.Entry)
-	var written atomic.Int64
-	var writers sync.WaitGroup
-	for range restoresAtOnce {
-		writers.Go(func() {
-			for e := range entries {
-				// Other writes are not canceled by a failure, so that they can be counted.
-				if err := m.calls.Put(ctx, e.Key, []byte(e.Value), message.At(e.Expires)); err != nil {
-					fail(err)
-					return
-				}
-				written.Add(1)
+	written, err := m.writeAll(ctx, func(w *call.Writer, _ message.Expiry) error {
+		return backup.Read(r, func(e message.Entry) error {
+			if e.Expires != 0 && e.Expires <= message.Now() {
+				return nil
 			}
+			return w.Put(e.Key, bytesIn(e.Value), message.At(e.Expires))
 		})
-	}
-	err := backup.Read(r, func(e message.Entry) error {
-		if e.Expires != 0 && e.Expires <= message.Now() {
-			return nil
-		}
-		select {
-		case entries <- e:
-			return nil
-		case <-writing.Done():
-			return context.Cause(writing)
-		}
 	})
-	close(entries)
-	writers.Wait()
-	if err == nil {
-		err = context.Cause(writing)
-	}
 	if err != nil {
-		return m.describe("restore", fmt.Errorf("%d keys were written: %w", written.Load(), err))
+		return m.describe("restore", fmt.Errorf("%d keys were written: %w", written, err))
 	}
 	return nil
 }

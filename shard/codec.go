@@ -23,7 +23,7 @@ func (c coder[V]) encode(value V, unknown ...codec.Unknown) (encoded []byte, err
 	case c.own != nil:
 		encoded, err = c.own.Encode(value)
 	case isString:
-		return unsafe.Slice(unsafe.StringData(*text), len(*text)), nil // a copy would double the cost of a large value
+		return bytesIn(*text), nil
 	case isBytes:
 		return *bytes, nil
 	default:
@@ -37,6 +37,9 @@ func (c coder[V]) encode(value V, unknown ...codec.Unknown) (encoded []byte, err
 	}
 	return encoded, nil
 }
+
+// bytesIn returns the bytes of a text, which must not be changed. A copy would double the cost of a large value.
+func bytesIn(text string) []byte { return unsafe.Slice(unsafe.StringData(text), len(text)) }
 
 func (c coder[V]) decode(encoded string) (V, error) {
 	value, _, err := c.decodeIf(encoded, false)

@@ -5,7 +5,6 @@ import (
 	"iter"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/shard/internal/call"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 )
 
@@ -15,10 +14,11 @@ type Entry[V any] struct {
 	Value   V // zero unless Found is set
 	Found   bool
 	Expires time.Time // zero if it never does
+	Version Version   // empty unless Found is set
 }
 
 func entryOf[V any](encoded message.Entry, value V) Entry[V] {
-	e := Entry[V]{Key: encoded.Key, Value: value, Found: encoded.Found}
+	e := Entry[V]{Key: encoded.Key, Value: value, Found: encoded.Found, Version: versionOf(encoded.Tag)}
 	if encoded.Expires != 0 {
 		e.Expires = time.UnixMicro(int64(encoded.Expires))
 	}
@@ -31,24 +31,6 @@ func (m *Map[V]) decodeEntry(encoded message.Entry) (_ Entry[V], err error) {
 		value, err = m.values.decode(encoded.Value)
 	}
 	return entryOf(encoded, value), err
-}
-
-// Watch yields the present entry of a key, and then its changes, including its deletion and its expiry. It sees only writes that
-// [Map.Get] would see. A reader that is slower than the writers skips to the latest entry, and always reaches that. The watch goes on by itself when
-// the key's owner changes. All watchers of a key at one member share one call at the owner.
-//
-// If the key is unavailable or its value does not decode, Watch yields that error once, and goes on unless the loop ends. It ends without
-// an error when ctx does, and with [ErrClosed] when the map closes.
-func (m *Map[V]) Watch(ctx context.Context, key string) iter.Seq2[Entry[V], error] {
-	return func(yield func(Entry[V], error) bool) {
-		m.calls.Watch(ctx, key, func(encoded call.Tagged, err error) bool {
-			e := Entry[V]{Key: key}
-			if err == nil {
-				e, err = m.decodeEntry(encoded.Entry)
-			}
-			return yield(e, m.describe("watch", err))
-		})
-	}
 }
 
 // All yields the entries whose keys begin with a prefix, in the order of the keys' bytes and in bounded memory. A key that exists throughout
@@ -80,25 +62,4 @@ func (m *Map[V]) list(ctx context.Context, prefix, from string) iter.Seq2[Entry[
 			yield(Entry[V]{}, m.describe("list", err))
 		}
 	}
-}
-
-// Len returns the number of keys. It asks the owner of each shard, so it costs the same for any number of keys. Errors are those of [Map.Get].
-func (m *Map[V]) Len(ctx context.Context) (int, error) {
-	n, err := m.calls.Len(ctx)
-	return n, m.describe("count", err)
-}
-
-// GetAll is [Map.Get] for several keys, whose owners it asks at once. The result has the keys that exist. If any key fails, so does GetAll.
-func (m *Map[V]) GetAll(ctx context.Context, keys []string) (map[string]V, error) {
-	entries, err := m.calls.GetAll(ctx, keys, message.After(m.terms.TTL))
-	values := make(map[string]V, len(keys))
-	for i := 0; i < len(entries) && err == nil; i++ {
-		if entries[i].Found {
-			values[keys[i]], err = m.values.decode(entries[i].Value)
-		}
-	}
-	if err != nil {
-		return nil, m.describe("get", err)
-	}
-	return values, nil
 }

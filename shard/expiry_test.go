@@ -10,7 +10,6 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
-	"github.com/hearsay-gossip/hearsay/internal/base/hinge"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
@@ -61,7 +60,7 @@ func setter(e *shard.Edit[[]byte], value []byte) (bool, error) {
 
 func TestWriteThatDerivesFromTheOldValueKeepsItsExpiry(t *testing.T) {
 	const old, ofMap, ofCall = 10 * time.Minute, time.Hour, 30 * time.Minute
-	value, inside := []byte("v"), hinge.Open((*shard.Map[[]byte])(nil))
+	value := []byte("v")
 	for _, c := range []struct{ ofMap, ofCall, derived, replaced time.Duration }{
 		{0, 0, old, never},
 		{0, ofCall, ofCall, ofCall},
@@ -84,8 +83,9 @@ func TestWriteThatDerivesFromTheOldValueKeepsItsExpiry(t *testing.T) {
 					return err
 				},
 				"conditional": func(key string) error {
-					_, _, err := inside.PutIf(ctx, m, key, value, func(string) bool { return true })
-					return err
+					e, errRead := m.Entry(ctx, key)
+					_, err := m.PutIf(ctx, key, value, e.Version)
+					return errors.Join(errRead, err)
 				},
 				"at the owner":  run,
 				"at the caller": run,

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"context"
+	"sync"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/door"
@@ -31,7 +32,9 @@ func connect(node *hearsay.Node, cfg host.Config) (*guest, error) {
 	if cfg.Agent {
 		members.KeepToExposed()
 	}
-	g.calls = call.New(g.ctx, call.Config{Node: node, Roster: members, Merge: cfg.Merge, Load: cfg.Load, TTL: cfg.TTL})
+	g.calls = call.New(g.ctx, call.Config{
+		Node: node, Roster: members, Merge: cfg.Merge, Load: cfg.Load, TTL: cfg.TTL, Room: sync.OnceValue(cfg.ConnectedRoom),
+	})
 	context.AfterFunc(g.ctx, door.Inside.AddConnectedShard(node, g))
 	members.Follow(nil, g.stop)
 	return g, nil

@@ -3,66 +3,67 @@ package shard
 import (
 	"context"
 	"io"
+	"iter"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/backup"
 	"github.com/hearsay-gossip/hearsay/shard/internal/call"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 )
 
-// tagged is an entry with what an agent tells its clients about its versions.
-type tagged struct {
-	Entry[[]byte]
-	Tag      string // any bytes, which differ after each write; empty for a missing key
-	Versions int    // above 1 after concurrent writes
-}
-
 func bytesOf(e message.Entry) Entry[[]byte] { return entryOf(e, []byte(e.Value)) }
 
-func taggedOf(t call.Tagged) tagged { return tagged{bytesOf(t.Entry), t.Tag, t.Versions()} }
-
-// Get is [Map.Get] with the key's tag.
-func (inside) Get(ctx context.Context, m *Map[[]byte], key string) (tagged, error) {
-	t, err := m.calls.Get(ctx, key, 0)
-	return taggedOf(t), m.describe("get", err)
+func allBytesOf(encoded []message.Entry) []Entry[[]byte] {
+	entries := make([]Entry[[]byte], len(encoded))
+	for i, e := range encoded {
+		entries[i] = bytesOf(e)
+	}
+	return entries
 }
 
-// Await returns the entry of a key as soon as a condition holds for its tag.
-func (inside) Await(ctx context.Context, m *Map[[]byte], key string, holds func(tag string) bool) (found tagged, err error) {
-	isOver := false
-	m.calls.Watch(ctx, key, func(t call.Tagged, errWatch error) bool {
-		if isOver = errWatch != nil || holds(t.Tag); isOver {
-			found, err = taggedOf(t), errWatch
+// Concurrent returns for how many values a version stands, which is above 1 after concurrent writes.
+func (inside) Concurrent(v Version) int {
+	tag, _ := v.tag()
+	return call.Versions(tag)
+}
+
+// GetApart returns the concurrent values of a key without merging them, the latest first. All have the key's version.
+func (inside) GetApart(ctx context.Context, m *Map[[]byte], key string) ([]Entry[[]byte], error) {
+	all, err := m.calls.GetApart(ctx, key)
+	return allBytesOf(all), m.describe("get", err)
+}
+
+// Entries is [Map.GetAll] with the versions and expiry times. It returns an entry for each key, in their order.
+func (inside) Entries(ctx context.Context, m *Map[[]byte], keys []string) ([]Entry[[]byte], error) {
+	all, err := m.calls.GetAll(ctx, keys, m.terms.ofLoads())
+	return allBytesOf(all), m.describe("get", err)
+}
+
+// Put is [Map.Put], and returns the new version.
+func (inside) Put(ctx context.Context, m *Map[[]byte], key string, value []byte) (Version, error) {
+	dot, err := m.put(ctx, key, value)
+	return versionAfter(dot, err), err
+}
+
+// PutEntries is [Map.PutAll] with an expiry for each key, and returns how many it has written. An entry without an expiry gets that of
+// the map's terms, and one that has expired is skipped. An error of the sequence ends the call, after the earlier entries are written.
+func (inside) PutEntries(ctx context.Context, m *Map[[]byte], entries iter.Seq2[Entry[[]byte], error]) (int, error) {
+	written, err := m.writeAll(ctx, func(w *call.Writer, expiry message.Expiry) error {
+		for e, err := range entries {
+			switch {
+			case err != nil:
+			case e.Expires.IsZero():
+				err = w.Put(e.Key, e.Value, expiry)
+			case e.Expires.After(time.Now()):
+				err = w.Put(e.Key, e.Value, message.At(message.Micros(e.Expires)))
+			}
+			if err != nil {
+				return err
+			}
 		}
-		return !isOver
+		return nil
 	})
-	if !isOver {
-		err = ctx.Err()
-	}
-	return found, m.describe("watch", err)
-}
-
-// GetApart returns the concurrent values of a key without merging them, the latest first, and their tag.
-func (inside) GetApart(ctx context.Context, m *Map[[]byte], key string) (entries []Entry[[]byte], tag string, _ error) {
-	all, tag, err := m.calls.GetApart(ctx, key)
-	for _, e := range all {
-		entries = append(entries, bytesOf(e))
-	}
-	return entries, tag, m.describe("get", err)
-}
-
-// PutIf is [Map.Put] if a condition holds for the key's tag, or is nil. It returns the new tag.
-func (inside) PutIf(ctx context.Context, m *Map[[]byte], key string, value []byte, holds func(tag string) bool) (tag string, isDone bool, _ error) {
-	expiry, err := m.expiry()
-	if err == nil {
-		tag, isDone, err = m.calls.EditIf(ctx, key, message.Edit{Action: message.Set, Value: value, Expiry: expiry}, holds)
-	}
-	return tag, isDone, m.describe("put", err)
-}
-
-// DeleteIf is [Map.Delete] if a condition holds for the key's tag, or is nil.
-func (inside) DeleteIf(ctx context.Context, m *Map[[]byte], key string, holds func(tag string) bool) (isDone bool, _ error) {
-	_, isDone, err := m.calls.EditIf(ctx, key, message.Edit{Action: message.Remove}, holds)
-	return isDone, m.describe("delete", err)
+	return written, m.describe("put", err)
 }
 
 // ReadBackup calls each with the entries of a file of [Map.Backup], until that fails.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"time"
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/internal/base/codec"
@@ -15,6 +14,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/link"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
 // Map is one member's access to a sharded map. Its methods are safe for concurrent use. A call waits for the key's
@@ -116,35 +116,10 @@ func (m *Map[V]) describe(call string, err error) error {
 	return nil
 }
 
-// Forever is the TTL of a value that never expires. A write with this TTL removes the key's expiry, and ignores [Options.TTL].
-const Forever time.Duration = message.Forever
-
-// Terms are the conditions of a write.
-type Terms struct {
-	// TTL is how long the value lasts, by the clock of the key's owner. It may be [Forever], and 0 means [Options.TTL]. If both are 0,
-	// a Put removes the key's expiry, while an Update or an operation keeps it. A write with a negative TTL fails with [hearsay.ErrTTL].
-	TTL time.Duration
-}
-
-// On returns the same map, whose writes have other terms. They apply to Put, Update, the operations that are declared on the result,
-// and the keys that its reads load.
-func (m *Map[V]) On(terms Terms) *Map[V] {
-	on := *m
-	on.terms = terms
-	return &on
-}
-
-func (m *Map[V]) expiry() (message.Expiry, error) {
-	if m.terms.TTL < 0 {
-		return 0, hearsay.ErrTTL
-	}
-	return message.After(m.terms.TTL), nil
-}
-
 // Get returns the value of a key, and whether the key exists. Errors: [ErrUnavailable], [ErrTooLarge], [ErrClosed],
 // [typed.ErrDecode], and those of [Options.Load] and the context.
 func (m *Map[V]) Get(ctx context.Context, key string) (value V, found bool, err error) {
-	encoded, err := m.calls.Get(ctx, key, message.After(m.terms.TTL))
+	encoded, err := m.calls.Get(ctx, key, m.terms.ofLoads())
 	if err == nil && encoded.Found {
 		value, err = m.values.decode(encoded.Value)
 	}
@@ -155,15 +130,26 @@ func (m *Map[V]) Get(ctx context.Context, key string) (value V, found bool, err 
 // are then concurrent. Errors: [ErrFull], [ErrTooLarge], [ErrUnavailable], [ErrClosed], and those of the codec and the context. See
 // also [ErrUncertain].
 func (m *Map[V]) Put(ctx context.Context, key string, value V) error {
-	expiry, err := m.expiry()
-	var encoded []byte
+	_, err := m.put(ctx, key, value)
+	return err
+}
+
+func (m *Map[V]) put(ctx context.Context, key string, value V) (dot replica.Dot, _ error) {
+	edit, err := m.editToSet(value)
 	if err == nil {
-		encoded, err = m.values.encode(value)
+		dot, err = m.calls.Put(ctx, key, edit.Value, edit.Expiry)
 	}
+	return dot, m.describe("put", err)
+}
+
+// editToSet returns the edit that sets a value, on the terms of m.
+func (m *Map[V]) editToSet(value V) (edit message.Edit, err error) {
+	edit.Action = message.Set
+	edit.Expiry, err = m.terms.expiry()
 	if err == nil {
-		err = m.calls.Put(ctx, key, encoded, expiry)
+		edit.Value, err = m.values.encode(value)
 	}
-	return m.describe("put", err)
+	return edit, err
 }
 
 // Delete removes a key, if it exists. Errors: [ErrUnavailable], [ErrTooLarge], [ErrClosed], and that of the context. It fails with
@@ -187,7 +173,7 @@ func (m *Map[V]) Delete(ctx context.Context, key string) error {
 // an update is usually its write, so the error wraps [ErrUncertain] if the owner is silent.
 func (m *Map[V]) Update(ctx context.Context, key string, f func(value V, found bool) (V, error)) (V, error) {
 	var value V
-	expiry, err := m.expiry()
+	expiry, err := m.terms.expiry()
 	if err == nil {
 		err = m.calls.Update(ctx, key, func(old message.Entry) (edit message.Edit, err error) {
 			var unknown codec.Unknown

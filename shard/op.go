@@ -114,7 +114,7 @@ func (o *operation[V, A, R]) run(old message.Entry, encoded []byte, expiry messa
 }
 
 func (o *operation[V, A, R]) call(ctx context.Context, key string, argument A) (answer R, err error) {
-	expiry, err := o.m.expiry()
+	expiry, err := o.m.terms.expiry()
 	var encoded []byte
 	if err == nil {
 		encoded, err = coder[A]{}.encode(argument)

@@ -37,7 +37,7 @@ const (
 )
 
 var (
-	// ErrOptions is wrapped by the error for a wrong name or option.
+	// ErrOptions is wrapped by the error for a wrong name, option or prefix.
 	ErrOptions = errors.New("shard options")
 	// ErrUncertain is wrapped by the error of a write that may have taken effect, or may still do so. If too few disks work,
 	// the error also wraps [hearsay.ErrDiskDegraded].
@@ -49,6 +49,8 @@ var (
 	ErrFull = call.ErrFull
 	// ErrTooLarge means that a key exceeds [KeyMax], a value exceeds [ValueMax], or a result exceeds [ResultMax].
 	ErrTooLarge = call.ErrTooLarge
+	// ErrChanged means that [Map.PutIf] or [Map.DeleteIf] has done nothing, because the key has another version.
+	ErrChanged = call.ErrChanged
 	// ErrClosed means that the map or its node is closed.
 	ErrClosed = call.ErrClosed
 	// ErrLastCopy means that [Map.Close] has left keys without a running copy. Without a disk, they are lost. With one, they are

@@ -45,6 +45,7 @@ type Config struct {
 	Merge  message.Merge // for owners that have none; may be nil
 	Load   Load          // likewise
 	TTL    time.Duration // that the owners presumably apply
+	Room   func() int64  // returns the present memory limit of the map at this member
 }
 
 // Caller makes the calls of one member. It is safe for concurrent use. An error wraps [ErrUncertain] if a write may have taken effect.
@@ -54,6 +55,8 @@ type Caller struct {
 	ctx    context.Context // ends when the map is closed
 	shards []shard
 	spare  sync.Pool // of *pending
+
+	mirrors mirrors
 
 	abandoned link.Abandoned // at this member; see [Caller.abandonedAt]
 
@@ -103,13 +106,13 @@ func (c *Caller) request(op message.Op, key string) *message.Request {
 	return &message.Request{Op: op, Key: key, Shard: place.ShardOf(key, len(c.shards))}
 }
 
-// Put sets the value of a key.
-func (c *Caller) Put(ctx context.Context, key string, value []byte, expiry message.Expiry) (err error) {
+// Put sets the value of a key, and returns the dot of that.
+func (c *Caller) Put(ctx context.Context, key string, value []byte, expiry message.Expiry) (_ replica.Dot, err error) {
 	q := c.request(message.Put, key)
 	defer c.count(putCall, q.Shard, c.now(), &err)
 	q.Value, q.Expiry = value, expiry
-	_, err = c.do(ctx, q)
-	return err
+	r, err := c.do(ctx, q)
+	return r.Dot, err
 }
 
 // Delete removes a key.
@@ -161,7 +164,12 @@ func (c *Caller) try(ctx context.Context, q *message.Request) (r message.Respons
 		s.beginWrite(q)
 	}
 	r, uncertain, err = c.retry(ctx, q)
+	s.end(q, &r, uncertain)
+	return r, uncertain, err
+}
 
+// end notes the final response to a request, and frees the client session of a write whose attempts have all been answered.
+func (s *shard) end(q *message.Request, r *message.Response, uncertain bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if q.Op.Writes() && !uncertain {
@@ -171,7 +179,6 @@ func (c *Caller) try(ctx context.Context, q *message.Request) (r message.Respons
 		maps.DeleteFunc(s.seen, func(writer, n uint64) bool { return q.Seen[writer] == n })
 	}
 	s.see(r.Dot)
-	return r, uncertain, err
 }
 
 // see notes that a response has rested on a change. The caller holds mu.
@@ -247,7 +254,7 @@ func (c *Caller) retry(ctx context.Context, q *message.Request) (_ message.Respo
 			q.Op, q.Seq, q.Value, q.Flags, q.Expiry = message.Withdraw, q.Seq|replica.Withdrawn, nil, 0, 0
 			continue
 		}
-		if r.Status != message.Moved && r.Status != message.Interrupted {
+		if isFinal(&r) {
 			if q.Op == message.Withdraw {
 				r.Status = message.Conflict
 			}
@@ -256,6 +263,11 @@ func (c *Caller) retry(ctx context.Context, q *message.Request) (_ message.Respo
 		uncertain = uncertain || (r.Status == message.Interrupted && q.Op.Writes())
 		pause.Wait(ctx, c.ctx.Done())
 	}
+}
+
+// isFinal reports whether a response ends its call. Otherwise the caller tries again.
+func isFinal(r *message.Response) bool {
+	return r.Status != message.Moved && r.Status != message.Interrupted
 }
 
 func patienceOf(ctx context.Context) time.Duration {

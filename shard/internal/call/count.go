@@ -9,7 +9,6 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/member"
-	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 )
 
 // kind is a call as the program sees it, however many requests it takes.
@@ -25,17 +24,6 @@ const (
 )
 
 var kindNames = [kinds]string{"get", "put", "delete", "update", "op"}
-
-// kindOf returns the kind of a write whose edit is known beforehand.
-func kindOf(edit message.Edit, isConditional bool) kind {
-	switch {
-	case isConditional:
-		return updateCall
-	case edit.Action == message.Remove:
-		return deleteCall
-	}
-	return putCall
-}
 
 // stripes is how many sets of counters a caller has, so that calls to different shards seldom write the same cache line.
 const stripes = 16

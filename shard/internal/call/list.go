@@ -1,12 +1,15 @@
 package call
 
 import (
+	"cmp"
 	"container/heap"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
@@ -62,18 +65,30 @@ func (h *pages) Pop() any {
 type listing struct {
 	*Caller
 	prefix  string
+	flags   message.Flags
 	open    pages
 	singles chan struct{} // limits the calls for single shards, whose pages are large
 }
 
 // List calls yield with the entries whose keys have a prefix and are not before a key, in their order, until that returns false.
 func (c *Caller) List(ctx context.Context, prefix, from string, yield func(message.Entry) bool) error {
+	var errMerge error
+	err := c.scan(ctx, prefix, from, 0, func(key string, record replica.Record) bool {
+		var e message.Entry
+		e, errMerge = c.resolve(strings.Clone(key), replica.Record(strings.Clone(string(record)))) // the program may keep them
+		return errMerge == nil && yield(e)
+	})
+	return cmp.Or(err, errMerge)
+}
+
+// scan is List for the items as the owners have sent them, which share the memory of their pages. flags are those of its requests.
+func (c *Caller) scan(ctx context.Context, prefix, from string, flags message.Flags, yield func(string, replica.Record) bool) error {
 	if len(prefix) > message.KeyMax {
 		return nil
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	l := &listing{Caller: c, prefix: prefix, singles: make(chan struct{}, 2*singlesAtOnce)}
+	l := &listing{Caller: c, prefix: prefix, flags: flags, singles: make(chan struct{}, 2*singlesAtOnce)}
 	shards := make([]int, len(c.shards))
 	for i := range shards {
 		shards[i] = i
@@ -83,9 +98,8 @@ func (c *Caller) List(ctx context.Context, prefix, from string, yield func(messa
 	}
 	for len(l.open) > 0 {
 		p := l.open[0]
-		e, err := c.resolve(strings.Clone(p.key), replica.Record(strings.Clone(string(p.record)))) // the program may keep them
-		if err != nil || !yield(e) {
-			return err
+		if !yield(p.key, p.record) {
+			return nil
 		}
 		isDue := len(p.rest.Rest) <= p.half
 		if isDue && len(p.shards) > 1 { // an owner of 0.12 has a page for each shard, and a second for each would double the memory
@@ -156,13 +170,17 @@ func (l *listing) fetch(ctx context.Context, shards []int, from string, size int
 	f.err = l.span(ctx, shards, spanner{
 		many: func(ctx context.Context, shards []int) error {
 			share := size / len(l.shards) * len(shards)
-			r, err := l.doSpan(ctx, &message.Request{Op: message.Scan, Name: l.prefix, Version: from, Token: uint64(share)}, shards)
+			r, err := l.doSpan(ctx, &message.Request{Op: message.Scan, Flags: l.flags, Name: l.prefix, Version: from, Token: uint64(share)}, shards)
 			if err == nil {
 				keep(shards, r.Value, r.Version)
 			}
 			return err
 		},
 		one: func(ctx context.Context, shard int) error {
+			view := l.Roster.View()
+			if l.flags&message.Deletes != 0 && view.Statuses[view.Owner(shard)].Cache {
+				return fmt.Errorf("%w, and cannot discard the loads of a cache", hearsay.ErrTooOld)
+			}
 			l.singles <- struct{}{}
 			defer func() { <-l.singles }()
 			r, err := l.do(ctx, &message.Request{Op: message.List, Shard: shard, Name: l.prefix, Version: from})

@@ -5,17 +5,11 @@ import (
 	"fmt"
 	"runtime/debug"
 	"strconv"
-	"sync"
 
 	"github.com/hearsay-gossip/hearsay"
-	"github.com/hearsay-gossip/hearsay/shard/internal/field"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
-	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
-
-// readsAtOnce is how many calls GetAll and Len have in flight. It lets all shards be asked in one round trip.
-const readsAtOnce = 512
 
 // Guard runs a function of the program, and turns a panic into an error. It is for functions that may run at another member
 // than their caller's, so that the result does not depend on where they run.
@@ -29,20 +23,24 @@ func Guard(node *hearsay.Node, what string, f func() error) (err error) {
 	return f()
 }
 
-// read makes a call that returns the entry of a key, and also returns the tag of its versions.
-func (c *Caller) read(ctx context.Context, q *message.Request) (e message.Entry, tag string, err error) {
+// read makes a call that returns the entry of a key.
+func (c *Caller) read(ctx context.Context, q *message.Request) (message.Entry, error) {
 	r, err := c.do(ctx, q)
 	if err == nil && r.Status == message.LoadIt {
 		r, err = c.load(ctx, q, r.Version)
 	}
-	switch {
-	case err != nil:
-		return e, "", err
-	case r.Status == message.Unmerged:
-		e, err = c.resolve(q.Key, replica.Record(r.Value))
-		return e, r.Version, err
+	if err != nil {
+		return message.Entry{}, err
 	}
-	return message.Entry{Key: q.Key, Value: r.Value, Found: r.Version != "", Expires: r.Expires}, r.Version, nil
+	return c.entryIn(q.Key, &r)
+}
+
+// entryIn returns the entry in the response to a read that has succeeded.
+func (c *Caller) entryIn(key string, r *message.Response) (message.Entry, error) {
+	if r.Status == message.Unmerged {
+		return c.resolve(key, replica.Record(r.Value))
+	}
+	return message.Entry{Key: key, Value: r.Value, Found: r.Version != "", Expires: r.Expires, Tag: r.Version}, nil
 }
 
 func (c *Caller) resolve(key string, r replica.Record) (e message.Entry, _ error) {
@@ -57,15 +55,19 @@ func (c *Caller) resolve(key string, r replica.Record) (e message.Entry, _ error
 }
 
 // Get returns the entry of a key. A cache loads a missing key, and gives it an expiry.
-func (c *Caller) Get(ctx context.Context, key string, expiry message.Expiry) (_ Tagged, err error) {
-	q := c.request(message.Get, key)
+func (c *Caller) Get(ctx context.Context, key string, expiry message.Expiry) (_ message.Entry, err error) {
+	q := c.requestToGet(key, expiry)
 	defer c.count(getCall, q.Shard, c.now(), &err)
+	return c.read(ctx, &q)
+}
+
+func (c *Caller) requestToGet(key string, expiry message.Expiry) message.Request {
+	q := *c.request(message.Get, key)
 	q.Flags, q.Expiry = message.Loads, expiry
 	if c.Load != nil {
 		q.Flags |= message.CanLoad
 	}
-	e, tag, err := c.read(ctx, q)
-	return Tagged{e, tag}, err
+	return q
 }
 
 // Fill loads the key of a request, and returns the request that gives its owner the result.
@@ -105,30 +107,4 @@ func (c *Caller) load(ctx context.Context, get *message.Request, token string) (
 	case <-ctx.Done():
 		return message.Response{}, ctx.Err()
 	}
-}
-
-// GetAll returns the entries of some keys, in their order.
-func (c *Caller) GetAll(ctx context.Context, keys []string, expiry message.Expiry) ([]Tagged, error) {
-	entries := make([]Tagged, len(keys))
-	return entries, pace.Each(ctx, len(keys), readsAtOnce, func(ctx context.Context, i int) (err error) {
-		entries[i], err = c.Get(ctx, keys[i], expiry)
-		return err
-	})
-}
-
-// Len returns the sum of the numbers of keys that the shards have.
-func (c *Caller) Len(ctx context.Context) (n int, _ error) {
-	var mu sync.Mutex
-	err := pace.Each(ctx, len(c.shards), readsAtOnce, func(ctx context.Context, shard int) error {
-		r, err := c.do(ctx, &message.Request{Op: message.Count, Shard: shard})
-		count := field.Reader[string]{Rest: r.Value}
-		mu.Lock()
-		defer mu.Unlock()
-		n += count.Index()
-		return err
-	})
-	if err != nil {
-		return 0, err
-	}
-	return n, nil
 }

@@ -113,10 +113,10 @@ func (c *Caller) tryLuck(ctx context.Context, get *message.Request, f Change) ou
 	}
 	defer s.withUpdates(get.Key, func(u *updates) { u.isTrying = false })
 
-	entry, tag, isPeeked := c.peek(get)
+	entry, isPeeked := c.peek(get)
 	if !isPeeked {
 		var err error
-		if entry, tag, err = c.read(ctx, get); err != nil {
+		if entry, err = c.read(ctx, get); err != nil {
 			return outcome{err: err}
 		}
 	}
@@ -127,7 +127,7 @@ func (c *Caller) tryLuck(ctx context.Context, get *message.Request, f Change) ou
 	if edit.Action == message.Leave && !isPeeked {
 		return outcome{err: errOwn}
 	}
-	o := c.commit(ctx, get, tag, edit, 0)
+	o := c.commit(ctx, get, entry.Tag, edit, 0)
 	if o.err == nil {
 		o.err = errOwn
 	}
@@ -135,17 +135,17 @@ func (c *Caller) tryLuck(ctx context.Context, get *message.Request, f Change) ou
 }
 
 // peek returns a key's entry in this member's own copy, if that has the key without concurrent values, or lacks it.
-func (c *Caller) peek(get *message.Request) (_ message.Entry, tag string, has bool) {
+func (c *Caller) peek(get *message.Request) (_ message.Entry, has bool) {
 	if c.Holder == nil {
-		return message.Entry{}, "", false
+		return message.Entry{}, false
 	}
 	record, has := c.Holder.Peek(get.Shard, get.Key)
 	record = record.Unexpired(message.Now())
 	if _, others := record.Cut(); !has || others != "" {
-		return message.Entry{}, "", false
+		return message.Entry{}, false
 	}
 	entry, _ := message.Resolve(get.Key, record, nil) // only Merge fails
-	return entry, record.Tag(), true
+	return entry, true
 }
 
 // swapOf returns the request that makes an edit if the key of another request still has the versions of a tag. Without an edit, it only
@@ -226,7 +226,7 @@ func (c *Caller) serveLine(s *shard, get *message.Request, u *updates) {
 // updateUnderLock locks the key, runs the functions of the callers in line, and tells them the outcome.
 func (c *Caller) updateUnderLock(s *shard, get *message.Request, u *updates) {
 	token := roster.RandomID()
-	entry, tag, err := c.read(c.ctx, &message.Request{Op: message.Lock, Key: get.Key, Shard: get.Shard, Token: token})
+	entry, err := c.read(c.ctx, &message.Request{Op: message.Lock, Key: get.Key, Shard: get.Shard, Token: token})
 	s.mu.Lock()
 	n := min(len(u.line), lockCallers)
 	callers := u.line[:n:n]
@@ -240,7 +240,7 @@ func (c *Caller) updateUnderLock(s *shard, get *message.Request, u *updates) {
 		s.mu.Lock()
 		u.line, callers = slices.Concat(callers[n:], u.line), callers[:n]
 		s.mu.Unlock()
-		o = c.commit(c.ctx, get, tag, last, token)
+		o = c.commit(c.ctx, get, entry.Tag, last, token)
 	}
 	for _, caller := range callers {
 		select {

@@ -8,79 +8,60 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
-	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
-// Tagged is an entry with the [replica.Record.Tag] of its versions.
-type Tagged struct {
-	message.Entry
-	Tag string
-}
-
-// Versions returns how many concurrent values the entry stands for.
-func (t Tagged) Versions() (n int) {
-	for in := (field.Reader[string]{Rest: t.Tag}); in.More(); n++ {
+// Versions returns for how many concurrent values a tag stands.
+func Versions(tag string) (n int) {
+	for in := (field.Reader[string]{Rest: tag}); in.More(); n++ {
 		in.ID()
 		in.Number()
 	}
 	return n
 }
 
-// GetApart returns the concurrent values of a key without merging them, the latest first, and their tag. It loads no missing key.
-func (c *Caller) GetApart(ctx context.Context, key string) (entries []message.Entry, tag string, err error) {
-	defer c.count(getCall, place.ShardOf(key, len(c.shards)), c.now(), &err)
+// TagOf returns the tag of a key whose only value has a dot.
+func TagOf(dot replica.Dot) string { return replica.RecordOf(replica.Version{Dot: dot}).Tag() }
+
+// GetApart returns the concurrent values of a key without merging them, the latest first. All have the key's tag. It loads no missing key.
+func (c *Caller) GetApart(ctx context.Context, key string) (entries []message.Entry, err error) {
 	q := c.request(message.Get, key)
+	defer c.count(getCall, q.Shard, c.now(), &err)
 	q.Flags = message.Apart
 	r, err := c.do(ctx, q)
 	switch {
 	case err != nil, r.Version == "":
-		return nil, "", err
+		return nil, err
 	case r.Status != message.Unmerged:
-		return []message.Entry{{Key: key, Value: r.Value, Found: true, Expires: r.Expires}}, r.Version, nil
+		return []message.Entry{{Key: key, Value: r.Value, Found: true, Expires: r.Expires, Tag: r.Version}}, nil
 	}
 	for v := range replica.Record(r.Value).All {
-		entries = append(entries, message.Entry{Key: key, Value: v.Value, Found: true, Expires: v.Expires})
+		entries = append(entries, message.Entry{Key: key, Value: v.Value, Found: true, Expires: v.Expires, Tag: r.Version})
 	}
 	slices.Reverse(entries)
-	return entries, r.Version, nil
+	return entries, nil
 }
 
-// EditIf sets or removes a key if a condition holds for its tag, which is empty for a missing key. A nil condition always holds. After a
-// Set, it returns the tag of the new value.
-func (c *Caller) EditIf(ctx context.Context, key string, edit message.Edit, holds func(tag string) bool) (tag string, isDone bool, err error) {
-	defer c.count(kindOf(edit, holds != nil), place.ShardOf(key, len(c.shards)), c.now(), &err)
-	if err := checkSize(key, edit.Value); err != nil {
-		return "", false, err
-	}
+// EditIf sets or removes a key if that has a tag, which is empty for a missing key. It returns the dot of the change, or [ErrChanged].
+func (c *Caller) EditIf(ctx context.Context, key string, edit message.Edit, tag string) (_ replica.Dot, err error) {
+	get := c.request(message.Get, key)
+	get.Flags = message.Apart // only the tag matters
+	defer c.count(updateCall, get.Shard, c.now(), &err)
 	for {
-		q := c.request(message.Put, key)
-		q.Value, q.Expiry = edit.Value, edit.Expiry
-		if holds != nil {
-			_, present, err := c.read(ctx, c.request(message.Get, key))
-			if err != nil || !holds(present) {
-				return "", false, err
-			}
-			q = swapOf(q, present, edit)
-		} else if edit.Action == message.Remove {
-			q.Op = message.Delete
-		}
-		r, uncertain, err := c.try(ctx, q)
+		r, uncertain, err := c.try(ctx, swapOf(get, tag, edit))
 		switch {
-		case err == nil:
-			return tagAfter(edit, r.Dot), true, nil
 		case !errors.Is(err, errConflict):
-			return "", false, Uncertain(err, uncertain)
+			return r.Dot, Uncertain(err, uncertain)
 		case uncertain: // the other write may have seen this one
-			return "", false, Uncertain(fmt.Errorf("%w: its owner has changed, and %w", ErrUnavailable, err), true)
+			return replica.Dot{}, Uncertain(fmt.Errorf("%w: its owner has changed, and %w", ErrUnavailable, err), true)
+		}
+		// The owner reports a conflict before the other write is committed, and that write may not last. A read waits for the commit.
+		r, err = c.do(ctx, get)
+		if err != nil {
+			return replica.Dot{}, err
+		}
+		if r.Version != tag {
+			return replica.Dot{}, ErrChanged
 		}
 	}
-}
-
-// tagAfter returns the tag of a key after the edit that has a dot.
-func tagAfter(edit message.Edit, dot replica.Dot) string {
-	if edit.Action != message.Set || dot.N == 0 {
-		return ""
-	}
-	return replica.RecordOf(replica.Version{Dot: dot}).Tag()
 }

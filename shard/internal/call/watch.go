@@ -23,15 +23,14 @@ type feed struct {
 	interrupt    context.CancelFunc // ends the call that waits at the owner; nil during other reads
 
 	entry message.Entry
-	tag   string
 	err   error
 }
 
 // Watch calls yield with the entry of a key, and then with each later one that it is in time for. If the key is unavailable
 // meanwhile, yield gets the error once. Watch returns when yield returns false, ctx ends, or the map is closed.
-func (c *Caller) Watch(ctx context.Context, key string, yield func(Tagged, error) bool) {
+func (c *Caller) Watch(ctx context.Context, key string, yield func(message.Entry, error) bool) {
 	if err := checkSize(key, nil); err != nil {
-		yield(Tagged{Entry: message.Entry{Key: key}}, err)
+		yield(message.Entry{Key: key}, err)
 		return
 	}
 	s := &c.shards[c.request(message.Watch, key).Shard]
@@ -47,17 +46,17 @@ func (c *Caller) Watch(ctx context.Context, key string, yield func(Tagged, error
 		hasNews := f.changed.Await(ctx, c.ctx.Done(), func() bool {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			isNews := f.ended >= first && (!last.has || f.tag != last.tag || (f.err != nil) != last.failed)
+			isNews := f.ended >= first && (!last.has || f.entry.Tag != last.tag || (f.err != nil) != last.failed)
 			if isNews {
 				entry, err = f.entry, f.err
-				last.tag, last.has, last.failed = f.tag, true, err != nil
+				last.tag, last.has, last.failed = f.entry.Tag, true, err != nil
 			}
 			return isNews
 		})
 		if c.ctx.Err() != nil {
 			entry, err = message.Entry{Key: key}, ErrClosed
 		}
-		if ctx.Err() != nil || !yield(Tagged{entry, last.tag}, err) || !hasNews || errors.Is(err, ErrClosed) {
+		if ctx.Err() != nil || !yield(entry, err) || !hasNews || errors.Is(err, ErrClosed) {
 			return
 		}
 	}
@@ -101,18 +100,18 @@ func (c *Caller) follow(ctx context.Context, s *shard, key string, f *feed) {
 		read, interrupt := context.WithCancel(ctx)
 		s.mu.Lock()
 		if !f.isWanted && f.err == nil {
-			q.Op, q.Session, q.Version, f.interrupt = message.Watch, name, f.tag, interrupt
+			q.Op, q.Session, q.Version, f.interrupt = message.Watch, name, f.entry.Tag, interrupt
 		}
 		f.isWanted = false
 		f.begun++
 		s.mu.Unlock()
 
-		entry, tag, err := c.read(read, q)
+		entry, err := c.read(read, q)
 		s.mu.Lock()
 		f.interrupt = nil
 		if read.Err() == nil {
 			entry.Key = key
-			f.entry, f.tag, f.err, f.ended = entry, tag, err, f.begun
+			f.entry, f.err, f.ended = entry, err, f.begun
 		}
 		s.mu.Unlock()
 		f.changed.Notify()

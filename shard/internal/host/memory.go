@@ -122,6 +122,14 @@ func (h *Host) room() int64 {
 	return min(room, defaultBytes)
 }
 
+// ConnectedRoom returns the memory limit of a map at a member that holds nothing of it.
+func (cfg Config) ConnectedRoom() int64 {
+	if cfg.MaxBytes > 0 {
+		return cfg.MaxBytes
+	}
+	return min(cfg.ProcessLimit()/2, defaultBytes)
+}
+
 // maxBytes is the room as operators and other members see it, for whom 0 would mean that there is no limit.
 func (h *Host) maxBytes() int64 { return max(1, h.room()) }
 

@@ -87,7 +87,8 @@ func TestABugEndsTheRunAndNotTheProgram(t *testing.T) {
 	withHosts(t, 1, func(t *testing.T, hosts []*Host) {
 		h := hosts[0]
 		h.shards[0].locked(func() { h.shards[0].Violated("all is well") })
-		err := h.Explain(h.Calls.Put(t.Context(), "k", nil, 0))
+		_, err := h.Calls.Put(t.Context(), "k", nil, 0)
+		err = h.Explain(err)
 		if !errors.Is(err, call.ErrClosed) || !strings.Contains(err.Error(), "internal error in shard 0: expected that all is well") {
 			t.Errorf("a Put returns %v", err)
 		}

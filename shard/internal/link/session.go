@@ -421,7 +421,7 @@ func (s *session) execute(frame []byte) bool {
 func (s *session) respond(number uint64, to message.Op, r message.Response) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isRead := to == message.Get || to == message.List || to == message.Scan || to == message.Watch
+	isRead := to == message.Get || to == message.List || to == message.Scan || to == message.Watch || to == message.Reads
 	if isRead && r.Status == message.OK && s.values > valuesMax {
 		r = message.Response{Status: message.Moved}
 	}

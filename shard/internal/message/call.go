@@ -84,17 +84,21 @@ const (
 	Count    // the number of keys in a shard
 	Fill     // the result of a load that the owner has left to the caller
 	Scan     // a List of several shards, in the order of the keys; Token is the size of the page
+	Changes  // waits for the changes of the keys below a prefix, in several shards
+	Touch    // notes that a key has been read from a near copy
+	Reads    // a batch of reads; see [AppendOutcome]
+	Writes   // a batch of writes
 	ops
 )
 
 // Spans reports whether a request of this kind is for several shards of one owner; see [Request.Targets]. Release 0.12 knows none of them.
-func (op Op) Spans() bool { return op == Scan }
+func (op Op) Spans() bool { return op == Scan || op == Changes }
 
-// Writes reports whether a call of this kind may change its shard, and so needs a client session.
-func (op Op) Writes() bool { return (Put <= op && op <= Withdraw) || op == Run }
+// Writes reports whether a call of this kind may change a shard. It then needs a client session, unless it is a batch of such calls.
+func (op Op) Writes() bool { return (Put <= op && op <= Withdraw) || op == Run || op == Writes }
 
 // Flags qualify a request.
-type Flags uint8
+type Flags uint16
 
 // The flags.
 const (
@@ -103,6 +107,8 @@ const (
 	CanLoad                   // the caller does that if the owner cannot
 	Fails                     // the Value of a Fill is the text of an error
 	Apart                     // a Get leaves concurrent values unmerged
+	Batched                   // the call is part of a batch, which must not wait for a load
+	Deletes                   // a Scan is for a deletion, so it needs no values, and the owner discards the loads of such keys
 )
 
 // Request is a call of the map, as the owner gets it.
@@ -223,8 +229,18 @@ type Response struct {
 	Awaits bool
 	// Forgets is set if the owner lacks the state that the caller has seen, and whoever had it is given up.
 	Forgets bool
+	// WasMissing is set if a deletion in a batch has found no key.
+	WasMissing bool
 	// Dots has the Dot for each target of a request that spans several shards, as an ID and a number.
 	Dots string
+}
+
+// AppendOutcome adds the response to one call of a batch to the Value of the batch's response.
+//
+// The Value of a batch's request is a sequence of encoded requests, for any shards of one owner. Each outcome begins with the number of
+// its request in that sequence. A request without an outcome has had no effect.
+func AppendOutcome(b []byte, number int, r *Response) []byte {
+	return r.AppendTo(field.AppendNumbers(b, uint64(number)))
 }
 
 // Reply takes the response to a request, once. It must not block, since it may be called under the lock of a shard.
@@ -234,7 +250,7 @@ type Reply func(Response)
 func (r *Response) AppendTo(b []byte) []byte {
 	b = field.AppendText(field.AppendText(field.AppendNumbers(b, uint64(r.Status)), r.Version), r.Value)
 	hasDots := r.Dots != ""
-	b = field.AppendNumbers(field.AppendID(b, r.Dot.Writer), r.Dot.N, r.Expires, bit(r.Awaits)|bit(r.Forgets)<<1|bit(hasDots)<<2)
+	b = field.AppendNumbers(field.AppendID(b, r.Dot.Writer), r.Dot.N, r.Expires, bit(r.Awaits)|bit(r.Forgets)<<1|bit(hasDots)<<2|bit(r.WasMissing)<<3)
 	if hasDots {
 		b = field.AppendText(b, r.Dots)
 	}
@@ -249,11 +265,11 @@ func bit(is bool) uint64 {
 }
 
 // ReadResponse decodes a response.
-func ReadResponse(in *field.Bytes) Response {
+func ReadResponse[T field.Text](in *field.Reader[T]) Response {
 	r := Response{Status: Status(in.Number()), Version: string(in.Text()), Value: string(in.Text())}
 	r.Dot, r.Expires = replica.Dot{Writer: in.ID(), N: in.Number()}, in.Number()
 	flags := in.Number()
-	r.Awaits, r.Forgets = flags&1 != 0, flags&2 != 0
+	r.Awaits, r.Forgets, r.WasMissing = flags&1 != 0, flags&2 != 0, flags&8 != 0
 	if hasDots := flags&4 != 0; hasDots {
 		r.Dots = string(in.Text())
 	}

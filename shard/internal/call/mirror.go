@@ -1,0 +1,3 @@
+package call
+
+type mirrors struct{}
