@@ -14,7 +14,8 @@ import (
 // another version. The shard's mu guards it.
 type feed struct {
 	watchers int
-	changed  pace.Signal
+	changed  pace.Signal // of the entry or the error
+	read     pace.Signal // the end of any read, for which only new watchers wait
 	stop     context.CancelFunc
 
 	// A new watcher must begin with the present entry, so it waits for a read that has begun after it came.
@@ -43,7 +44,11 @@ func (c *Caller) Watch(ctx context.Context, key string, yield func(message.Entry
 	for {
 		var entry message.Entry
 		var err error
-		hasNews := f.changed.Await(ctx, c.ctx.Done(), func() bool {
+		signal := &f.changed
+		if !last.has {
+			signal = &f.read
+		}
+		hasNews := signal.Await(ctx, c.ctx.Done(), func() bool {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			isNews := f.ended >= first && (!last.has || f.entry.Tag != last.tag || (f.err != nil) != last.failed)
@@ -109,12 +114,17 @@ func (c *Caller) follow(ctx context.Context, s *shard, key string, f *feed) {
 		entry, err := c.read(read, q)
 		s.mu.Lock()
 		f.interrupt = nil
+		hasChanged := false
 		if read.Err() == nil {
+			hasChanged = entry.Tag != f.entry.Tag || (err != nil) != (f.err != nil)
 			entry.Key = key
 			f.entry, f.err, f.ended = entry, err, f.begun
 		}
 		s.mu.Unlock()
-		f.changed.Notify()
+		f.read.Notify()
+		if hasChanged {
+			f.changed.Notify()
+		}
 		if err != nil {
 			sleep.For(read, pace.PauseMax)
 		}
