@@ -42,3 +42,6 @@ func WithProcessLimit[V any](opts Options[V], bytes int64) Options[V] {
 	opts.processLimit = bytes
 	return opts
 }
+
+// Subscriptions returns the number of subscriptions at a member, and the bytes of their changed keys.
+func (m *Map[V]) Subscriptions() (n, backlog int64) { return m.part.(*host.Host).Subscriptions() }

@@ -61,11 +61,14 @@ func (h *pages) Pop() any {
 	return nil
 }
 
-// listing is one call of [Caller.List].
+// listing is one pass through the keys with a prefix.
 type listing struct {
 	*Caller
-	prefix  string
-	flags   message.Flags
+	prefix string
+	flags  message.Flags
+	// askOwner sends a request for some shards to a fixed owner. If it is nil, the listing follows the shards as they move.
+	askOwner func(ctx context.Context, q *message.Request, shards []int) (message.Response, error)
+
 	open    pages
 	singles chan struct{} // limits the calls for single shards, whose pages are large
 }
@@ -86,13 +89,19 @@ func (c *Caller) scan(ctx context.Context, prefix, from string, flags message.Fl
 	if len(prefix) > message.KeyMax {
 		return nil
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	l := &listing{Caller: c, prefix: prefix, flags: flags, singles: make(chan struct{}, 2*singlesAtOnce)}
 	shards := make([]int, len(c.shards))
 	for i := range shards {
 		shards[i] = i
 	}
+	l := &listing{Caller: c, prefix: prefix, flags: flags}
+	return l.run(ctx, shards, from, yield)
+}
+
+// run calls yield with the items of some shards from a key on, until that returns false.
+func (l *listing) run(ctx context.Context, shards []int, from string, yield func(string, replica.Record) bool) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	l.singles = make(chan struct{}, 2*singlesAtOnce)
 	if err := l.add(ctx, l.fetch(ctx, shards, from, firstPagesBytes)); err != nil {
 		return err
 	}
@@ -167,15 +176,24 @@ func (l *listing) fetch(ctx context.Context, shards []int, from string, size int
 		defer mu.Unlock()
 		f.pages = append(f.pages, &page{shards: shards, size: size, rest: field.Reader[string]{Rest: items}, half: len(items) / 2, next: next})
 	}
+	ask := l.askOwner
+	if ask == nil {
+		ask = l.doSpan
+	}
+	many := func(ctx context.Context, shards []int) error {
+		share := size / len(l.shards) * len(shards)
+		r, err := ask(ctx, &message.Request{Op: message.Scan, Flags: l.flags, Name: l.prefix, Version: from, Token: uint64(share)}, shards)
+		if err == nil {
+			keep(shards, r.Value, r.Version)
+		}
+		return err
+	}
+	if l.askOwner != nil {
+		f.err = many(ctx, shards)
+		return f
+	}
 	f.err = l.span(ctx, shards, spanner{
-		many: func(ctx context.Context, shards []int) error {
-			share := size / len(l.shards) * len(shards)
-			r, err := l.doSpan(ctx, &message.Request{Op: message.Scan, Flags: l.flags, Name: l.prefix, Version: from, Token: uint64(share)}, shards)
-			if err == nil {
-				keep(shards, r.Value, r.Version)
-			}
-			return err
-		},
+		many: many,
 		one: func(ctx context.Context, shard int) error {
 			view := l.Roster.View()
 			if l.flags&message.Deletes != 0 && view.Statuses[view.Owner(shard)].Cache {

@@ -60,22 +60,32 @@ func takesSpans(view *roster.View, owner uint64) bool {
 
 // doSpan is [Caller.do] for a request to the owner of some shards.
 func (c *Caller) doSpan(ctx context.Context, q *message.Request, shards []int) (message.Response, error) {
-	q.Shard, q.Targets = shards[0], make([]message.Target, len(shards))
-	for i, shard := range shards {
-		q.Targets[i].Shard = shard
-	}
+	address(q, shards)
 	r, err := c.do(ctx, q)
 	if err != nil {
 		return r, err
 	}
-	dots := field.Reader[string]{Rest: r.Dots}
+	return r, c.seeAll(shards, r.Dots)
+}
+
+// address makes some shards the targets of a request.
+func address(q *message.Request, shards []int) {
+	q.Shard, q.Targets = shards[0], make([]message.Target, len(shards))
+	for i, shard := range shards {
+		q.Targets[i].Shard = shard
+	}
+}
+
+// seeAll notes the changes of some shards on which a response has rested.
+func (c *Caller) seeAll(shards []int, encoded string) error {
+	dots := field.Reader[string]{Rest: encoded}
 	for _, shard := range shards {
 		s := &c.shards[shard]
 		s.mu.Lock()
 		s.see(replica.Dot{Writer: dots.ID(), N: dots.Number()})
 		s.mu.Unlock()
 	}
-	return r, dots.Err
+	return dots.Err
 }
 
 // aim prepares an attempt at a request for several shards. It reports false if those must be grouped again.

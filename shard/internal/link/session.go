@@ -187,7 +187,7 @@ func (s *session) call(q *message.Request, reply message.Reply) bool {
 	isOpen, isBackedUp := !s.closed, s.queue != nil && len(*s.queue) > queueMax
 	if isOpen && !isBackedUp {
 		s.lastCall++
-		s.calls[s.lastCall] = openCall{reply, s.checks, q.Op == message.Watch}
+		s.calls[s.lastCall] = openCall{reply, s.checks, q.IsLongPoll()}
 		s.add(frameCall, func(b []byte) []byte { return q.AppendTo(field.AppendNumbers(b, s.lastCall)) })
 		s.watch()
 	}

@@ -84,7 +84,7 @@ const (
 	Count    // the number of keys in a shard
 	Fill     // the result of a load that the owner has left to the caller
 	Scan     // a List of several shards, in the order of the keys; Token is the size of the page
-	Changes  // waits for the changes of the keys below a prefix, in several shards
+	Changes  // the changes of the keys with a prefix, in all shards of an owner; see [Poll]
 	Touch    // notes that a key has been read from a near copy
 	Reads    // a batch of reads; see [AppendOutcome]
 	Writes   // a batch of writes
@@ -106,7 +106,7 @@ const (
 	Loads                     // a Get loads a missing key
 	CanLoad                   // the caller does that if the owner cannot
 	Fails                     // the Value of a Fill is the text of an error
-	Apart                     // a Get leaves concurrent values unmerged
+	Apart                     // a Get leaves concurrent values unmerged, and a Scan those that it cannot merge
 	Batched                   // the call is part of a batch, which must not wait for a load
 	Deletes                   // a Scan is for a deletion, so it needs no values, and the owner discards the loads of such keys
 )
