@@ -27,6 +27,9 @@ func (c coder[V]) encode(value V, unknown ...codec.Unknown) (encoded []byte, err
 	case isBytes:
 		return *bytes, nil
 	default:
+		if scalar := encodeScalar(value); scalar != nil {
+			return scalar, nil
+		}
 		encoded, err = codec.JSON[V]{}.EncodeWith(value, unknown...)
 	}
 	switch {
@@ -52,6 +55,9 @@ func (c coder[V]) decodeAll(encoded string) (V, codec.Unknown, error) {
 }
 
 func (c coder[V]) decodeIf(encoded string, wantsUnknown bool) (value V, unknown codec.Unknown, err error) {
+	if scalar, isScalar := decodeScalar[V](encoded); isScalar && c.own == nil {
+		return scalar, unknown, nil
+	}
 	text, isString := any(&value).(*string)
 	bytes, isBytes := any(&value).(*[]byte)
 	switch {
