@@ -288,6 +288,7 @@ func (s *story) diskFault() {
 		time.Sleep(time.Duration(s.random.IntN(8000)) * time.Millisecond)
 		s.burst()
 		s.calm()
+		time.Sleep(6 * time.Second) // a member says for 5 s more that its disk is short, and the next fault may take one of the other two
 	case 11, 12:
 		s.crashTwo()
 	case 0:
