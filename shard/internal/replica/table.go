@@ -51,7 +51,7 @@ func (t *table) set(item Item) {
 	case record == "":
 		c := t.order.cell(at)
 		t.deadlines.set(c, 0, &t.cells)
-		t.order.remove(at)
+		t.order.remove(at, &t.cells)
 		t.cells.remove(c)
 	case found:
 		c := t.cells.replace(t.order.cell(at), item)

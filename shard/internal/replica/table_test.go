@@ -130,3 +130,31 @@ func TestAKeyWith116BytesOfDataCountsAsAtMost190(t *testing.T) {
 		t.Errorf("the key counts as %d bytes", r.Bytes())
 	}
 }
+
+// Leaves come and go between neighbors with other common beginnings, which changes the bytes that their summaries have.
+func TestKeysAreFoundWhileLeavesSplitAndJoin(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		random := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
+		m := modeled{New(), map[string]Item{}, map[string]uint64{}}
+		defer m.Free()
+		drawKey := func() string {
+			return []string{"a", "a/long/stem/", "a/long/\x00\x00\x00", "b"}[random.IntN(4)] + fmt.Sprint(random.IntN(3000))
+		}
+		for range 3 {
+			for range 400 {
+				m.set(NewItem(drawKey(), Version{Dot: Dot{1, 1}}, nil))
+			}
+			from := drawKey()
+			for range random.IntN(300) {
+				key, _ := m.Seek(from)
+				m.set(ItemOf(key, ""))
+			}
+			for key, item := range m.items {
+				if m.Get(key) != item.Record() {
+					t.Fatalf("%q is not found", key)
+				}
+			}
+			m.check(t, drawKey())
+		}
+	})
+}
