@@ -32,8 +32,8 @@ type Server interface {
 	Serve(q *message.Request, reply message.Reply)
 	// Apply applies the changes of a run.
 	Apply(from uint64, b message.Batch) message.Ack
-	// Export returns a copy of a shard.
-	Export(message.Fetch) (io.Reader, error)
+	// Export returns a copy of a shard, which takes memory until it is closed.
+	Export(message.Fetch) (io.ReadCloser, error)
 }
 
 // Roster is what an endpoint needs of the list of members.

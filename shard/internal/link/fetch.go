@@ -191,6 +191,7 @@ func (e *Endpoint) sendCopy(conn net.Conn, q message.Fetch, buffer []byte) error
 	if err != nil {
 		return binary.Write(conn, binary.BigEndian, uint32(chunkRefused))
 	}
+	defer stream.Close()
 	for {
 		n, _ := io.ReadFull(stream, buffer[4:4+chunkBytes]) // the stream is in memory
 		chunk := buffer[:4+n]

@@ -33,11 +33,11 @@ func (*echo) Apply(_ uint64, b message.Batch) (ack message.Ack) {
 	return ack
 }
 
-func (*echo) Export(q message.Fetch) (io.Reader, error) {
+func (*echo) Export(q message.Fetch) (io.ReadCloser, error) {
 	if q.Shard < 0 || q.Shard > 2*chunkBytes {
 		return nil, errors.New("no such shard")
 	}
-	return strings.NewReader(strings.Repeat("x", q.Shard)), nil
+	return io.NopCloser(strings.NewReader(strings.Repeat("x", q.Shard))), nil
 }
 
 func endpointOf(ctx context.Context, run uint64, server Server) *Endpoint {

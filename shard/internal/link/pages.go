@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"sync"
@@ -62,7 +63,7 @@ func (r *pageReader) Read(b []byte) (int, error) {
 type pages struct{ open sync.Map }
 
 type snapshot struct {
-	stream  io.Reader
+	stream  io.ReadCloser
 	offset  int
 	timeout *time.Timer
 }
@@ -81,16 +82,23 @@ func (e *Endpoint) handlePages() {
 		} else if found, isOpen := e.pages.open.LoadAndDelete(q.Snapshot); isOpen {
 			snap = found.(*snapshot)
 			snap.timeout.Stop()
-		}
-		if snap.offset != q.Offset {
+		} else {
 			return nil, errObsolete
 		}
-		page, _ := io.ReadAll(io.LimitReader(snap.stream, pageBytes)) // the stream is in memory
-		if len(page) == pageBytes {
-			snap.offset += pageBytes
-			snap.timeout = time.AfterFunc(RequestTimeout, func() { e.pages.open.Delete(q.Snapshot) })
-			e.pages.open.Store(q.Snapshot, snap)
+		if snap.offset != q.Offset {
+			return nil, errors.Join(errObsolete, snap.stream.Close())
 		}
+		page, _ := io.ReadAll(io.LimitReader(snap.stream, pageBytes)) // the stream is in memory
+		if len(page) < pageBytes {
+			return page, snap.stream.Close()
+		}
+		snap.offset += pageBytes
+		snap.timeout = time.AfterFunc(RequestTimeout, func() {
+			if e.pages.open.CompareAndDelete(q.Snapshot, snap) {
+				_ = snap.stream.Close() // nobody waits for it
+			}
+		})
+		e.pages.open.Store(q.Snapshot, snap)
 		return page, nil
 	})
 }
