@@ -28,6 +28,7 @@ var benchValue = strings.Repeat("x", 100)
 var (
 	benchKeys    = flag.Int("bench-keys", 10_000, "how many keys the map of a benchmark has")
 	benchMembers = flag.Int("bench-members", 3, "how many members it has")
+	benchDisks   = flag.Bool("bench-disks", false, "whether they have data directories")
 )
 
 func benchMaps(b *testing.B, opts shard.Options[string]) (maps []*shard.Map[string]) {
@@ -37,6 +38,9 @@ func benchMaps(b *testing.B, opts shard.Options[string]) (maps []*shard.Map[stri
 		cfg := hearsay.LAN()
 		cfg.Name, cfg.Bind, cfg.Seeds = fmt.Sprint("n", i), "127.0.0.1:0", seeds
 		cfg.Ring, cfg.Logger = seal.DevRing("bench"), slog.New(slog.DiscardHandler)
+		if *benchDisks {
+			cfg.DataDir = b.TempDir()
+		}
 		node, err := hearsay.Start(b.Context(), cfg)
 		if err != nil {
 			b.Fatal(err)
@@ -142,6 +146,20 @@ func BenchmarkCalls(b *testing.B) {
 		}
 		return nil
 	})
+}
+
+// BenchmarkPutAll writes new keys in scattered order.
+func BenchmarkPutAll(b *testing.B) {
+	maps := benchMaps(b, shard.Options[string]{})
+	b.ReportAllocs()
+	b.ResetTimer()
+	err := maps[0].PutAll(b.Context(), func(yield func(string, string) bool) {
+		for i := 0; i < b.N && yield(strconv.FormatUint(uint64(i)*0x9e3779b97f4a7c15, 36), benchValue); i++ {
+		}
+	})
+	if err != nil {
+		b.Fatal(err)
+	}
 }
 
 // BenchmarkLoad reads a cache that is too small for its keys, so that most reads load one key and evict another.

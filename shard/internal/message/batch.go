@@ -41,16 +41,19 @@ func (batch *Batch) AppendTo(b []byte) []byte {
 	return b
 }
 
+// changeBytesMin is less than any encoded change takes. It bounds what a wrong count can make a reader allocate.
+const changeBytesMin = 16
+
 // ReadBatch decodes the rest of a message.
 func ReadBatch(in *field.Bytes) (b Batch) {
 	b.Saved = in.Number()
-	var changes []replica.Change // of all parts
 	for in.More() {
-		p, first := Part{Term: Term{Run: in.ID(), N: in.Number()}, Shard: in.Index()}, len(changes)
-		for n := in.Number(); n > 0 && in.Err == nil; n-- {
-			changes = append(changes, replica.ReadChange(in))
+		p := Part{Term: Term{Run: in.ID(), N: in.Number()}, Shard: in.Index()}
+		n := in.Index()
+		p.Changes = make([]replica.Change, 0, min(n, len(in.Rest)/changeBytesMin))
+		for ; n > 0 && in.Err == nil; n-- {
+			p.Changes = append(p.Changes, replica.ReadChange(in))
 		}
-		p.Changes = changes[first:]
 		b.Parts = append(b.Parts, p)
 	}
 	return b

@@ -446,13 +446,17 @@ func (s *Store) writeQueue(spare []entry) ([]entry, error) {
 	} else {
 		s.savedHeader = header
 	}
+	isBusy := len(s.queue) > 0
+	if !isBusy && cap(s.queue) > spareMax {
+		s.queue = nil
+	}
 	s.mu.Unlock()
 	if err == nil && isAll {
 		s.saved.Store(ticket)
 		s.member.Saved(ticket)
 	}
 	s.changed.Notify()
-	if cap(batch) > spareMax {
+	if cap(batch) > spareMax && !isBusy {
 		return nil, err
 	}
 	clear(batch)
