@@ -1,8 +1,8 @@
 package api
 
 import (
-	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"unicode/utf8"
 )
@@ -33,11 +33,11 @@ func (b *Bytes) UnmarshalJSON(text []byte) error {
 		if !utf8.Valid(text) {
 			return errBytes
 		}
-		if inner, isClosed := bytes.CutSuffix(text[1:], []byte(`"`)); isClosed && bytes.IndexByte(inner, '\\') < 0 {
-			*b = bytes.Clone(inner) // package json has checked the syntax
+		if content, err := jsontext.AppendUnquote(make([]byte, 0, len(text)), text); err == nil {
+			*b = content
 			return nil
 		}
-		var s string
+		var s string // unlike jsontext, package json accepts half of a surrogate pair
 		if err := json.Unmarshal(text, &s); err != nil {
 			return err
 		}

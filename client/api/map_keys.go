@@ -9,9 +9,10 @@ const MapsPath = Prefix + "maps/"
 type MapEntry struct {
 	Key     Bytes     `json:"key"`
 	Value   Bytes     `json:"value,omitzero"`
-	Missing bool      `json:"missing,omitempty"` // only a watch has such entries
+	Missing bool      `json:"missing,omitempty"` // only the watch of a key has such entries
 	Expires time.Time `json:"expires,omitzero"`
-	// ETag differs after each write of the key, and is the same at all agents. It includes its quotes. Listings have none.
+	// ETag differs after each write of the key, and is the same at all agents. It includes its quotes.
+	// The listings of release 0.12 have none.
 	ETag string `json:"etag,omitempty"`
 	// Concurrent is 0, or the number of values that were written concurrently. Listings do not say.
 	Concurrent int `json:"concurrent,omitempty"`
@@ -26,6 +27,26 @@ type MapListEnd struct {
 	Reason   Reason `json:"reason,omitempty"` // likewise
 }
 
+// MapChange is a line of the watch of a prefix. Unless Removed or Current is set, the entry was written.
+type MapChange struct {
+	Key     Bytes     `json:"key,omitzero"`
+	Value   Bytes     `json:"value,omitzero"`
+	Expires time.Time `json:"expires,omitzero"`
+	ETag    string    `json:"etag,omitempty"`
+	Removed bool      `json:"removed,omitempty"` // the key was deleted, or has expired
+	Current bool      `json:"current,omitempty"` // the earlier lines had all present entries; this line has no key
+}
+
+// MapWritten is the response to a batch of writes.
+type MapWritten struct {
+	Written int `json:"written"` // without the lines that had expired
+}
+
+// MapDeleted is the response to the deletion of a prefix.
+type MapDeleted struct {
+	Deleted int `json:"deleted"`
+}
+
 // Headers of the response with the value of a key of a map.
 const (
 	// ExpiresHeader says when the value expires, in the format of RFC 3339.
@@ -36,7 +57,9 @@ const (
 
 // The reasons for refusing a request for the keys of a map, besides [ReasonUnknownKey].
 const (
+	ReasonBadLine      Reason = "bad_line"     // 400: a line of a batch is malformed, or its key or value is too large
 	ReasonMapClosed    Reason = "map_closed"   // 403: a program holds the map, and has not opened it with Exposed
+	ReasonNoSum        Reason = "no_sum"       // 409: the value is no integer of 64 bits, or the sum would be none
 	ReasonPrecondition Reason = "precondition" // 412: If-Match or If-None-Match does not hold
 	ReasonUnavailable  Reason = "unavailable"  // 503: the members or disks that the key needs are out of reach
 	ReasonUnknownMap   Reason = "unknown_map"  // 503, or 404 for its status: the agent knows of no member that holds or has held the map

@@ -37,17 +37,26 @@ var mapRead, mapWrite = onPath(acl.Map, acl.Read, "map"), onPath(acl.Map, acl.Wr
 // hearsayMapKeys serves the keys of sharded maps.
 type hearsayMapKeys struct {
 	*backend
-	listings, largeWrites turns
+	listings, largeWrites, batchReads, batchWrites turns
 }
 
 // mapKeyEndpoints returns its endpoints. Their source is ownState, since a map itself refuses the calls for which it lacks data.
 func (s *Server) mapKeyEndpoints() []endpoint {
-	h := &hearsayMapKeys{s.backend, newTurns("listings and backups of maps", listingsMax), newTurns("writes of large values", largeWritesMax)}
+	h := &hearsayMapKeys{
+		backend:     s.backend,
+		listings:    newTurns("listings and backups of maps", listingsMax),
+		largeWrites: newTurns("writes of large values", largeWritesMax),
+		batchReads:  newTurns("reads of several keys", batchesMax),
+		batchWrites: newTurns("writes of several keys", batchesMax),
+	}
 	return []endpoint{
 		{"GET", mapKeyPath, s.onMap(h.get), mapRead, ownState, "The value of a key of a map, with its ETag; with wait, as soon as If-None-Match no longer names that", "wait all", nil, nil},
 		{"PUT", mapKeyPath, s.onMap(h.put), mapWrite, ownState, "Set a key of a map to the body, if If-Match and If-None-Match hold; ttl=never removes its expiry", "ttl", anyBytes, struct{}{}},
 		{"DELETE", mapKeyPath, s.onMap(h.delete), mapWrite, ownState, "Delete a key of a map, if If-Match and If-None-Match hold", "", nil, struct{}{}},
-		{"GET", mapKeysPath, s.onMap(h.list), mapRead, ownState, "The keys and values of a map in order, as JSON lines, of which the last says whether they are complete", "prefix after limit keys-only", nil, nil},
+		{"POST", mapKeyPath, s.onMap(h.add), mapWrite, ownState, "Add a number to the decimal integer at a key of a map, or to 0; ttl applies only if this creates the key", "add ttl", nil, nil},
+		{"GET", mapKeysPath, s.onMap(h.readMany), mapRead, ownState, "The entries with a prefix, or those of each key, in order as JSON lines, of which the last says whether they are complete; with watch, their changes follow instead", "prefix after limit key watch keys-only", nil, nil},
+		{"PUT", mapKeysPath, s.onMap(h.putAll), mapWrite, ownState, "Write the entries in the body, which has the lines of a listing or a JSON array; ttl is for those without an expiry", "ttl", anyBytes, api.MapWritten{}},
+		{"DELETE", mapKeysPath, s.onMap(h.deleteAll), mapWrite, ownState, "Delete the keys of a map that begin with a prefix, which must not be empty", "prefix", nil, api.MapDeleted{}},
 		{"GET", mapBackupPath, s.onMap(h.backup), mapRead, ownState, "A backup of a map, in the format of package shard", "", nil, nil},
 		{"PUT", mapRestorePath, s.onMap(h.restore), mapWrite, ownState, "Write the keys of the backup in the body to a map", "", anyBytes, struct{}{}},
 	}
@@ -62,7 +71,7 @@ func (s *Server) onMap(serve func(http.ResponseWriter, *http.Request, maps.Map) 
 			return nil
 		}
 		refused := *mapRefusal(err)
-		refused.Uncertain = errors.Is(err, shard.ErrUncertain)
+		refused.Uncertain = refused.Uncertain || errors.Is(err, shard.ErrUncertain)
 		if !isRead(r) && !refused.Uncertain {
 			refused.Problem.Error += "; nothing was changed"
 		}
@@ -85,11 +94,14 @@ var mapErrors = []struct {
 }{
 	{maps.ErrNotExposed, http.StatusForbidden, api.ReasonMapClosed},
 	{maps.ErrCondition, http.StatusPreconditionFailed, api.ReasonPrecondition},
+	{maps.ErrNoInteger, http.StatusConflict, api.ReasonNoSum},
+	{maps.ErrOverflow, http.StatusConflict, api.ReasonNoSum},
 	{maps.ErrUnknown, http.StatusServiceUnavailable, api.ReasonUnknownMap},
 	{shard.ErrFull, http.StatusInsufficientStorage, api.ReasonMapFull},
 	{shard.ErrTooLarge, http.StatusRequestEntityTooLarge, api.ReasonValueLimit},
 	{shard.ErrUnavailable, http.StatusServiceUnavailable, api.ReasonUnavailable},
 	{shard.ErrTaken, http.StatusServiceUnavailable, api.ReasonUnavailable},
+	{hearsay.ErrTooOld, http.StatusServiceUnavailable, api.ReasonUnavailable},
 	{hearsay.ErrDiskDegraded, http.StatusServiceUnavailable, api.ReasonUnavailable},
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, api.ReasonUnavailable},
 	{shard.ErrClosed, http.StatusServiceUnavailable, api.ReasonClosed},
@@ -106,7 +118,11 @@ func mapRefusal(err error) *refusal {
 	if maps.IsBadBackup(err) {
 		return &refusal{http.StatusBadRequest, api.Problem{Error: err.Error(), Reason: api.ReasonBadRequest}}
 	}
-	return refusalOf(err)
+	refused := refusalOf(err)
+	if refused.Reason == api.ReasonInternal && errors.Is(err, shard.ErrUncertain) { // too few members have confirmed the write
+		return &refusal{http.StatusServiceUnavailable, api.Problem{Error: err.Error(), Reason: api.ReasonUnavailable}}
+	}
+	return refused
 }
 
 // withLiteralMapKey returns a request in which the key of a map is escaped as one segment. [http.ServeMux] would take its
@@ -127,16 +143,21 @@ func withLiteralMapKey(r *http.Request) *http.Request {
 	return r
 }
 
-// mapKeyOf returns the key in the path. An empty one is more likely an unset variable.
+// mapKeyOf returns the key in the path.
 func mapKeyOf(r *http.Request) (string, error) {
-	switch key := r.PathValue("key"); {
+	key := r.PathValue("key")
+	return key, checkMapKey(key)
+}
+
+// checkMapKey refuses a key that is too long. It also refuses an empty one, which is more likely an unset variable.
+func checkMapKey(key string) error {
+	switch {
 	case key == "":
-		return "", noKey(nil, r)
+		return noKey(nil, nil)
 	case len(key) > shard.KeyMax:
-		return "", refuse(http.StatusBadRequest, api.ReasonBadKey, "the key is longer than "+strconv.Itoa(shard.KeyMax)+" bytes")
-	default:
-		return key, nil
+		return refuse(http.StatusBadRequest, api.ReasonBadKey, "the key is longer than "+strconv.Itoa(shard.KeyMax)+" bytes")
 	}
+	return nil
 }
 
 // preconditions are the entity tags in the headers If-Match and If-None-Match (RFC 9110, section 13.1). A list is nil without its header.
@@ -151,6 +172,14 @@ func preconditionsOf(r *http.Request) (p preconditions, err error) {
 		p.noneMatch[i] = strings.TrimPrefix(tag, "W/") // a proxy may have weakened it
 	}
 	return p, err
+}
+
+// refuseConditions is for the writes that cannot honor a condition, and must not drop one silently.
+func refuseConditions(r *http.Request) error {
+	if r.Header["If-Match"] != nil || r.Header["If-None-Match"] != nil {
+		return badRequest("If-Match and If-None-Match apply only to GET, PUT and DELETE of a single key")
+	}
+	return nil
 }
 
 // etagsIn reads a header. It restores the quotes that a shell may have removed, and refuses an empty header, with which a
@@ -329,4 +358,40 @@ func (*hearsayMapKeys) delete(w http.ResponseWriter, r *http.Request, m maps.Map
 	ctx, cancel := writeContext(r)
 	defer cancel()
 	return reply(w, struct{}{}, m.Remove(ctx, key, p.ofWrite()))
+}
+
+// add adds ?add= to a counter, and answers with the sum.
+func (*hearsayMapKeys) add(w http.ResponseWriter, r *http.Request, m maps.Map) error {
+	q := r.URL.Query()
+	key, errKey := mapKeyOf(r)
+	n, errNumber := addendOf(q)
+	ttl, errTTL := mapTTLOf(q)
+	if err := errors.Join(errKey, errNumber, errTTL, refuseConditions(r), refuseForm(r)); err != nil {
+		return err
+	}
+	ctx, cancel := writeContext(r)
+	defer cancel()
+	sum, err := m.Add(ctx, key, n, ttl)
+	if err == nil {
+		write(w, http.StatusOK, plainText, strconv.AppendInt(nil, sum, 10))
+	}
+	return err
+}
+
+func addendOf(q url.Values) (int64, error) {
+	text := strings.TrimPrefix(q.Get("add"), " ") // a plus that was not escaped arrives as a space
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || len(q["add"]) > 1 {
+		return 0, badRequest("add: want one decimal integer of 64 bits, such as ?add=1; to set a value, use PUT")
+	}
+	return n, nil
+}
+
+// refuseForm refuses a POST that a page has made a browser send as a form; see [decode]. A POST without a body cannot be asked for
+// a content type, and many clients give it that of a form. But only browsers ask for XHTML in return.
+func refuseForm(r *http.Request) error {
+	if strings.Contains(r.Header.Get("Accept"), "application/xhtml+xml") {
+		return refuse(http.StatusForbidden, api.ReasonCrossOrigin, "the header Accept shows that a browser has sent a form")
+	}
+	return nil
 }

@@ -112,7 +112,7 @@ func (a *mapAgent) checkDocumented(r *http.Request, w *httptest.ResponseRecorder
 		return
 	}
 	for _, name := range []string{"If-Match", "If-None-Match"} {
-		if r.Header[name] != nil && !slices.Contains(operation.Parameters, parameter{name, "header"}) {
+		if r.Header[name] != nil && w.Code != http.StatusBadRequest && !slices.Contains(operation.Parameters, parameter{name, "header"}) {
 			a.t.Errorf("%s %s: the document lacks %s", r.Method, path, name)
 		}
 	}
@@ -171,8 +171,8 @@ func TestAKeyOfAMapIsTakenAsItIs(t *testing.T) {
 		if listed, err := keysIn(agents[2].All(t.Context(), "")); err != nil || !slices.Equal(listed, keys) {
 			t.Errorf("the listing is %q with the error %v", listed, err)
 		}
-		agents[0].put("empty", "")
-		for path, want := range map[string]string{"keys?prefix=em": `{"key":"empty","value":""}`, "keys?prefix=em&keys-only": `{"key":"empty"}`} {
+		etag := `,"etag":` + strconv.Quote(agents[0].put("empty", "")) + "}"
+		for path, want := range map[string]string{"keys?prefix=em": `{"key":"empty","value":""` + etag, "keys?prefix=em&keys-only": `{"key":"empty"` + etag} {
 			if got := agents[0].want(200, "GET", path, "").Body.String(); got != want+"\n"+`{"complete":true,"count":1}`+"\n" {
 				t.Errorf("%s: %s", path, got)
 			}
@@ -192,7 +192,8 @@ func TestAListingOfAMapHasPages(t *testing.T) {
 			"prefix=b&after=b%FF":       `{"complete":true,"count":0} `,
 			"prefix=c&after=a&limit=99": `{"key":"c"} {"complete":true,"count":1} `,
 		} {
-			if got := strings.ReplaceAll(agents[1].want(200, "GET", "keys?keys-only&"+query, "").Body.String(), "\n", " "); got != want {
+			lines := etagField.ReplaceAllString(agents[1].want(200, "GET", "keys?keys-only&"+query, "").Body.String(), "")
+			if got := strings.ReplaceAll(lines, "\n", " "); got != want {
 				t.Errorf("%s: %s", query, got)
 			}
 		}
@@ -349,7 +350,7 @@ func TestAProgramsMapIsServedWithItsMergeIfItIsExposed(t *testing.T) {
 			t.Errorf("the entry is %+v, and the values %+v with the error %v", e, all, err)
 		}
 		open(3, false)
-		for _, request := range []string{"GET keys/k", "GET keys", "GET backup", "PUT keys/k", "DELETE keys/k", "PUT restore"} {
+		for _, request := range []string{"GET keys/k", "GET keys", "GET backup", "PUT keys/k", "DELETE keys/k", "PUT restore", "GET keys?key=k", "GET keys?watch", "PUT keys", "DELETE keys?prefix=k", "POST keys/k?add=1"} {
 			method, path, _ := strings.Cut(request, " ")
 			agents[2].want(403, method, path, "")
 		}
@@ -383,8 +384,11 @@ func TestAFailedWriteToAMapSaysWhetherItMayHaveTakenEffect(t *testing.T) {
 		if unsent := refusalOf(a.Delete(t.Context(), "0", client.MapTerms{})); unsent.Status != 503 || unsent.Uncertain || !client.Retryable(&unsent) {
 			t.Errorf("a write without an owner: %+v", unsent)
 		}
-		for _, path := range []string{"keys/0", "keys/none", "keys/none?wait=1s", "keys", "backup"} {
+		for _, path := range []string{"keys/0", "keys/none", "keys/none?wait=1s", "keys", "keys?key=none", "backup"} {
 			a.want(503, "GET", path, "")
+		}
+		if p := problemIn(t, a.want(503, "DELETE", "keys?prefix=0", "").Body); p.Uncertain {
+			t.Errorf("a deletion without an owner: %+v", p)
 		}
 	})
 }

@@ -1,17 +1,13 @@
 package httpapi
 
 import (
-	"bufio"
 	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/pace"
 	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
 	"github.com/hearsay-gossip/hearsay/shard"
@@ -26,65 +22,6 @@ func checkShards(r *http.Request, m maps.Map) error {
 	defer cancel()
 	_, err := m.Len(ctx)
 	return err
-}
-
-// list writes the entries whose keys begin with ?prefix= and sort behind ?after=, in order and one a line, and then an [api.MapListEnd].
-// It stops after ?limit= entries.
-func (h *hearsayMapKeys) list(w http.ResponseWriter, r *http.Request, m maps.Map) error {
-	q := r.URL.Query()
-	keysOnly, errKeysOnly := flagOf(q, "keys-only")
-	limit, errLimit := limitIn(q, 1)
-	if err := cmp.Or(errKeysOnly, errLimit); err != nil {
-		return err
-	}
-	if err := h.listings.take(r); err != nil {
-		return err
-	}
-	defer h.listings.release()
-	w.Header().Set("Content-Type", "application/x-ndjson")
-	if r.Method == http.MethodHead {
-		return checkShards(r, m)
-	}
-	// The first entry needs an answer for every shard, so a failure until then can still have its status.
-	ctx, cancel := context.WithCancelCause(r.Context())
-	defer cancel(nil)
-	impatience := time.AfterFunc(mapPatience, func() { cancel(context.DeadlineExceeded) })
-	defer impatience.Stop()
-	entries := m.All(ctx, q.Get("prefix"))
-	if q.Has("after") {
-		entries = m.After(ctx, q.Get("prefix"), q.Get("after"))
-	}
-	pace.WaitForReader(w, readerPatience)
-	out := bufio.NewWriterSize(w, pace.PartMax)
-	lines, end := json.NewEncoder(out), api.MapListEnd{Complete: true}
-	for e, err := range entries {
-		if end.Count == 0 {
-			impatience.Stop()
-			if err != nil {
-				return errors.Join(context.Cause(ctx), err)
-			}
-		}
-		if err != nil {
-			refused := mapRefusal(err)
-			end.Complete, end.Error, end.Reason = false, refused.Problem.Error, refused.Reason
-			break
-		}
-		if keysOnly {
-			e.Value = nil
-		}
-		if isGone := lines.Encode(maps.EntryOf(e)) != nil; isGone {
-			return nil
-		}
-		end.Count++
-		if end.Count == limit {
-			end.Complete, end.Next = false, api.Bytes(e.Key)
-			break
-		}
-	}
-	if lines.Encode(end) == nil {
-		_ = out.Flush() // an error means that the client is gone
-	}
-	return nil
 }
 
 // backup writes the file of [shard.Map.Backup]. If that fails on the way, it breaks the connection, so that no client takes the part for the whole.

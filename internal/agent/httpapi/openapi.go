@@ -68,12 +68,14 @@ func operation(e *endpoint, schemas schemas) object {
 	responses := object{
 		"200": good, "default": object{"description": "An error. For Consul's endpoints it is one line of text, otherwise an object with error and reason"},
 	}
-	if e.path == mapKeyPath {
+	if takesConditions(e) {
 		parameters = append(parameters, conditionalHeaders...)
 	}
 	describeMapResponses(e, responses, schemas)
 	out := object{"summary": e.about, "x-permission": e.needs.about, "parameters": parameters, "responses": responses}
-	if _, raw := e.body.(rawBody); raw {
+	if e.method == http.MethodPut && e.path == mapKeysPath {
+		out["requestBody"] = object{"content": mapBatchContent(schemas)}
+	} else if _, raw := e.body.(rawBody); raw {
 		out["requestBody"] = object{"content": binaryContent()}
 	} else if e.body != nil {
 		out["requestBody"] = object{"required": true, "content": object{"application/json": object{"schema": schemas.of(reflect.TypeOf(e.body))}}}

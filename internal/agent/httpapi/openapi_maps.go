@@ -27,14 +27,24 @@ var (
 
 // mapStatuses say what the refusals of maps mean.
 var mapStatuses = map[int]string{
-	http.StatusBadRequest:            "The key, a parameter, a header or the backup is malformed",
+	http.StatusBadRequest:            "The key, a parameter, a header, a line of the batch or the backup is malformed",
 	http.StatusForbidden:             "The token lacks the right, or a program has not exposed the map",
 	http.StatusNotFound:              "The key does not exist",
+	http.StatusRequestTimeout:        "The body has stalled",
+	http.StatusConflict:              "The value is no decimal integer of 64 bits, or the sum would be none",
 	http.StatusPreconditionFailed:    "If-Match or If-None-Match does not hold",
 	http.StatusRequestEntityTooLarge: "The value is too large",
 	http.StatusUnsupportedMediaType:  "The agent cannot decode the Content-Encoding",
 	http.StatusServiceUnavailable:    "The keys are unavailable, or the agent is too busy or knows no such map. With uncertain, a write may have taken effect",
 	http.StatusInsufficientStorage:   "A member of the map is full",
+}
+
+func takesConditions(e *endpoint) bool { return e.path == mapKeyPath && e.method != http.MethodPost }
+
+// mapBatchContent describes the body of a batch of writes.
+func mapBatchContent(schemas schemas) object {
+	entry := schemas.of(reflect.TypeFor[api.MapEntry]())
+	return object{jsonLines: object{"schema": entry}, "application/json": object{"schema": object{"type": "array", "items": entry}}}
 }
 
 // describeMapResponses completes the responses of an endpoint, if that serves keys of maps.
@@ -43,13 +53,13 @@ func describeMapResponses(e *endpoint, responses object, schemas schemas) {
 		return
 	}
 	refusals := []int{http.StatusBadRequest, http.StatusForbidden, http.StatusServiceUnavailable}
-	if e.path == mapKeyPath {
+	if takesConditions(e) {
 		refusals = append(refusals, http.StatusPreconditionFailed)
 	}
 	if e.method == http.MethodPut {
-		refusals = append(refusals, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType)
+		refusals = append(refusals, http.StatusRequestTimeout, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType)
 	}
-	if e.method != http.MethodGet {
+	if e.method != http.MethodGet || e.path == mapKeysPath { // a watch needs memory, too
 		refusals = append(refusals, http.StatusInsufficientStorage)
 	}
 	entry := schemas.of(reflect.TypeFor[api.MapEntry]())
@@ -63,9 +73,13 @@ func describeMapResponses(e *endpoint, responses object, schemas schemas) {
 		refusals = append(refusals, http.StatusNotFound)
 	case "PUT " + mapKeyPath:
 		good["headers"] = object{"ETag": etagHeader}
+	case "POST " + mapKeyPath:
+		good["description"], good["content"] = "The sum", object{"text/plain": object{"schema": object{"type": "integer", "format": "int64"}}}
+		refusals = append(refusals, http.StatusConflict)
 	case "GET " + mapKeysPath:
-		line := object{"anyOf": []object{entry, schemas.of(reflect.TypeFor[api.MapListEnd]())}}
-		good["content"] = object{"application/x-ndjson": object{"schema": line}}
+		end, change := schemas.of(reflect.TypeFor[api.MapListEnd]()), schemas.of(reflect.TypeFor[api.MapChange]())
+		line := object{"anyOf": []object{entry, end, change, schemas.of(reflect.TypeFor[api.Problem]())}}
+		good["content"] = object{jsonLines: object{"schema": line}}
 	case "GET " + mapBackupPath:
 		good["content"] = binaryContent()
 	}

@@ -76,9 +76,10 @@ var demands = []demand{
 	{"service write files", "", []string{`PUT catalog/register {"Node": "nas", "Address": "10.0.0.9", "Check": {"Name": "up", "ServiceID": "files", "Status": "passing"}}`}},
 	{"node write nas, service write files", "", []string{`PUT catalog/register {"Node": "nas", "Address": "10.0.0.9", "Check": {"Name": "up", "Status": "passing"}}`}},
 	{"node write nas", "", []string{`PUT catalog/deregister {"Node": "nas"}`}},
-	{"map read carts", "", []string{"GET hearsay/maps/carts/keys/k", "GET hearsay/maps/carts/keys", "GET hearsay/maps/carts/backup"}},
+	{"map read carts", "", []string{"GET hearsay/maps/carts/keys/k", "GET hearsay/maps/carts/keys", "GET hearsay/maps/carts/keys?key=k", "GET hearsay/maps/carts/keys?watch", "GET hearsay/maps/carts/backup"}},
 	{"map write carts", "", []string{
 		"PUT hearsay/maps/carts/keys/k", "DELETE hearsay/maps/carts/keys/k", "PUT hearsay/maps/carts/keys", "DELETE hearsay/maps/carts/keys", "PUT hearsay/maps/carts/restore",
+		"POST hearsay/maps/carts/keys/k?add=1",
 	}},
 	{"event write deploy", "", []string{"PUT event/fire/deploy", "PUT hearsay/messages/deploy"}},
 	{"event read deploy", "deploy", []string{"GET event/list", "GET hearsay/events?recent&kind=message"}},

@@ -50,8 +50,6 @@ func (s *Server) otherEndpoints() []endpoint {
 	all := []endpoint{
 		{method: "PUT", path: api.Prefix + "meta/{$}", serve: noKey, needs: selfWrite},
 		{method: "DELETE", path: api.Prefix + "meta/{$}", serve: noKey, needs: selfWrite},
-		{method: "PUT", path: mapKeysPath, serve: noKey, needs: mapWrite},
-		{method: "DELETE", path: mapKeysPath, serve: noKey, needs: mapWrite},
 		{method: "GET", path: "/metrics", serve: s.serveMetrics, needs: agentRead, from: diagnosis},
 		{method: "GET", path: ui.Path, serve: serving(ui.Handler()), needs: anyone, from: diagnosis},
 		{method: "GET", path: "/{$}", serve: serving(http.RedirectHandler(ui.Path, http.StatusTemporaryRedirect)), needs: anyone, from: diagnosis},

@@ -36,18 +36,19 @@ type Maps struct {
 	giveUp      context.CancelFunc
 
 	mu        sync.RWMutex
-	connected map[string]*shard.Map[[]byte] // only maps that exist, so clients cannot make it grow
+	connected map[string]Map // only maps that exist, so clients cannot make it grow
 }
 
 // Map is a map that clients may use at the moment. It must not be closed.
 type Map struct {
 	*shard.Map[[]byte]
 	OfAgents bool // otherwise programs hold it
+	counter  counter
 }
 
 // Start begins to hold some maps, and does not wait for their files. They end with the node, but [Maps.StopOpening] must come first.
 func Start(node *hearsay.Node, held []Config) *Maps {
-	s := &Maps{node: node, connected: map[string]*shard.Map[[]byte]{}}
+	s := &Maps{node: node, connected: map[string]Map{}}
 	s.openCtx, s.stopOpening = context.WithCancel(context.Background())
 	s.closeCtx, s.giveUp = context.WithCancel(context.Background())
 	for _, cfg := range held {
@@ -71,54 +72,57 @@ func (s *Maps) Lookup(name string) (Map, error) {
 
 func (s *Maps) lookup(name string) (Map, error) {
 	m, isOpening := s.held(name)
-	isOwn := m != nil || isOpening
-	if m == nil {
+	isOwn := m.Map != nil || isOpening
+	if m.Map == nil {
 		var err error
 		if m, err = s.connect(name, isOpening); err != nil {
 			return Map{}, err
 		}
 	}
-	switch inside.Access(m) {
+	switch inside.Access(m.Map) {
 	case sharding.OfAgents:
-		return Map{m, true}, nil
+		m.OfAgents = true
+		return m, nil
 	case sharding.Exposed:
-		return Map{m, false}, nil
+		return m, nil
 	case sharding.Closed:
 		return Map{}, ErrNotExposed
 	case sharding.Unheld:
 	}
 	if isOwn && s.node.Ready() == nil { // calls wait for this agent's own share
-		return Map{m, true}, nil
+		m.OfAgents = true
+		return m, nil
 	}
 	return Map{}, s.whyUnheld(name)
 }
 
 // held returns the agent's share of a map, if that is open.
-func (s *Maps) held(name string) (_ *shard.Map[[]byte], isOpening bool) {
+func (s *Maps) held(name string) (_ Map, isOpening bool) {
 	for _, one := range s.shares {
 		if one.Name == name {
 			state := one.state.Load()
-			return state.open, state.open == nil && state.err == nil
+			return Map{Map: state.open, counter: state.counter}, state.open == nil && state.err == nil
 		}
 	}
-	return nil, false
+	return Map{}, false
 }
 
 // connect returns the connection to a map, and makes one if the map exists.
-func (s *Maps) connect(name string, exists bool) (*shard.Map[[]byte], error) {
+func (s *Maps) connect(name string, exists bool) (Map, error) {
 	s.mu.RLock()
-	m := s.connected[name]
+	m, isConnected := s.connected[name]
 	s.mu.RUnlock()
-	if m != nil {
+	if isConnected {
 		return m, nil
 	}
 	if !exists && !inside.IsKnown(s.node, name) {
-		return nil, s.whyUnheld(name)
+		return Map{}, s.whyUnheld(name)
 	}
-	m, err := inside.Visit(s.node, name)
+	visited, err := inside.Visit(s.node, name)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", shard.ErrUnavailable, err)
+		return Map{}, fmt.Errorf("%w: %w", shard.ErrUnavailable, err)
 	}
+	m = Map{Map: visited, counter: declareCounter(visited)}
 	s.mu.Lock()
 	first, isLate := s.connected[name]
 	if !isLate {

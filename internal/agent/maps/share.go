@@ -16,10 +16,12 @@ type share struct {
 	startup startup
 }
 
-// state is how far a share has come. While its files are being read, both fields are nil.
+// state is how far a share has come. While its files are being read, open and err are nil.
 type state struct {
 	open *shard.Map[[]byte]
 	err  error // why it is not open; [shard.ErrClosed] after an orderly end
+
+	counter counter // declared on open
 }
 
 // open reads the files of a share, and then holds it, in the background.
@@ -29,7 +31,10 @@ func (s *Maps) open(one *share) {
 	one.state.Store(&state{})
 	s.opening.Go(func() {
 		m, err := inside.Hold(s.openCtx, s.node, one.Name, one.options(), &one.read)
-		opened := &state{m, err}
+		opened := &state{open: m, err: err}
+		if err == nil {
+			opened.counter = declareCounter(m)
+		}
 		one.state.Store(opened)
 		switch {
 		case err == nil:
