@@ -76,19 +76,32 @@ func (m Map) Values(ctx context.Context, key string) ([]api.MapEntry, error) {
 
 // Put sets the value of a key, and returns its new ETag. The reason of the error is [api.ReasonMapFull] if there is no room.
 func (m Map) Put(ctx context.Context, key string, value []byte, terms MapTerms) (etag string, _ error) {
-	q := make(url.Values)
-	switch terms.TTL {
-	case 0:
-	case Forever:
-		q.Set("ttl", "never")
-	default:
-		q.Set("ttl", terms.TTL.String())
-	}
-	resp, err := m.c.on(terms).send(ctx, http.MethodPut, m.keyPath(key, q), rawBody(value))
+	resp, err := m.c.on(terms).send(ctx, http.MethodPut, m.keyPath(key, ttlQuery(terms.TTL)), rawBody(value))
 	if err != nil {
 		return "", err
 	}
 	return resp.Header.Get("ETag"), discard(resp)
+}
+
+func ttlQuery(ttl time.Duration) url.Values {
+	switch ttl {
+	case 0:
+		return url.Values{}
+	case Forever:
+		return url.Values{"ttl": {"never"}}
+	}
+	return url.Values{"ttl": {ttl.String()}}
+}
+
+// Add adds a number to the decimal integer at a key, or to 0 if the key is missing, and returns the sum. The TTL applies only if this creates
+// the key. It may be [Forever], and 0 means that of the map. The reason of the error is [api.ReasonNoSum] if the key has another
+// value, or if the sum overflows.
+//
+// A call that is repeated after an uncertain error may count twice. Of the additions on two sides of a partition, only one side's remain.
+func (m Map) Add(ctx context.Context, key string, n int64, ttl time.Duration) (sum int64, _ error) {
+	q := ttlQuery(ttl)
+	q.Set("add", strconv.FormatInt(n, 10))
+	return ask[int64](ctx, m.c, http.MethodPost, m.keyPath(key, q), nil)
 }
 
 // Delete deletes a key. It is no error if there is none, unless the terms ask for one.

@@ -2,7 +2,8 @@ package client
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -92,12 +93,12 @@ func (m Map) listPage(ctx context.Context, q url.Values, yield func(api.MapEntry
 	}
 	defer resp.Body.Close()
 	after, continues := q.Get("after"), q.Has("after")
-	for lines, isEmpty := json.NewDecoder(resp.Body), true; ; isEmpty = false {
+	for lines, isEmpty := jsontext.NewDecoder(resp.Body), true; ; isEmpty = false {
 		var line struct {
 			api.MapEntry
 			api.MapListEnd
 		}
-		switch err := lines.Decode(&line); {
+		switch err := json.UnmarshalDecode(lines, &line); {
 		case errors.Is(err, io.EOF):
 			return false, fmt.Errorf("the listing is incomplete: %w", io.ErrUnexpectedEOF)
 		case err != nil:

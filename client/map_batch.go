@@ -1,0 +1,168 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client/api"
+)
+
+// A batch is sent in requests that proxies accept by default. nginx allows 8 KiB for the URL, and 1 MiB for the body.
+const (
+	mapQueryMax = 7 << 10
+	mapBodyMax  = 512 << 10
+)
+
+// GetAll returns the entries of those keys that exist. It takes any number of keys, and fails if one of them is unavailable.
+// The entries are no snapshot of one moment.
+func (m Map) GetAll(ctx context.Context, keys []string) (map[string]api.MapEntry, error) {
+	entries := make(map[string]api.MapEntry, len(keys))
+	for len(keys) > 0 {
+		var q url.Values
+		q, keys = cutKeys(keys)
+		_, err := m.listPage(ctx, q, func(e api.MapEntry) bool {
+			entries[string(e.Key)] = e
+			return true
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return entries, nil
+}
+
+// cutKeys returns the query for as many keys as fit into one request, and the other keys.
+func cutKeys(keys []string) (q url.Values, rest []string) {
+	size := 0
+	for i, key := range keys {
+		size += len("&key=") + len(url.QueryEscape(key))
+		if size > mapQueryMax && i > 0 {
+			return url.Values{"key": keys[:i]}, keys[i:]
+		}
+	}
+	return url.Values{"key": keys}, nil
+}
+
+// PutAll writes the Key, Value and Expires of any number of entries, and returns how many it has written. It takes the result of
+// [Map.All], and so can copy a map. The later of two equal keys wins, and entries that have expired are skipped. The TTL is for those without
+// an expiry, as in [MapTerms]. A nil Value is an error, so that the result of [Map.Keys] cannot empty the values.
+//
+// PutAll collects about 512 KiB for each request, so the sequence may take any time, and may reuse its slices. It is no transaction,
+// but it can be repeated. If the sequence has an error, PutAll writes the earlier entries, and returns that error. If a request fails,
+// more keys than the returned number may have been written.
+func (m Map) PutAll(ctx context.Context, entries iter.Seq2[api.MapEntry, error], ttl time.Duration) (written int, _ error) {
+	upload := mapUpload{c: m.c, path: withQuery(m.path+"/keys", ttlQuery(ttl)), part: new(bytes.Buffer)}
+	var errEntries error
+	for e, err := range entries {
+		if err == nil {
+			err = upload.add(&e)
+		}
+		if err != nil {
+			errEntries = err
+			break
+		}
+		if upload.part.Len() < mapBodyMax {
+			continue
+		}
+		if err := upload.send(ctx); err != nil {
+			return upload.written, err
+		}
+	}
+	// Without any entries, the agent still checks the map and the token.
+	isEmpty := upload.added == 0 && errEntries == nil
+	if upload.part.Len() > 0 || isEmpty {
+		if err := upload.send(ctx); err != nil {
+			return upload.written, err
+		}
+	}
+	return upload.written, errEntries
+}
+
+// mapUpload is the state of [Map.PutAll].
+type mapUpload struct {
+	c    *Client
+	path string
+	part *bytes.Buffer // the lines that were added and not sent
+
+	added, sent, written int // numbers of entries
+}
+
+func (u *mapUpload) add(e *api.MapEntry) error {
+	if e.Value == nil {
+		return fmt.Errorf("entry %d has no value", u.added+1)
+	}
+	if err := json.NewEncoder(u.part).Encode(&api.MapEntry{Key: e.Key, Value: e.Value, Expires: e.Expires.UTC()}); err != nil {
+		return fmt.Errorf("entry %d: %w", u.added+1, err)
+	}
+	u.added++
+	return nil
+}
+
+func (u *mapUpload) send(ctx context.Context) error {
+	part := u.part.Bytes()
+	u.part = new(bytes.Buffer) // the transport may still read the old one after the response
+	var result api.MapWritten
+	resp, err := u.c.exchange(ctx, http.MethodPut, u.path, "application/x-ndjson", bytes.NewReader(part))
+	if err == nil {
+		err = decode(ctx, resp, &result)
+	}
+	if err == nil {
+		u.sent, u.written = u.added, u.written+result.Written
+		return nil
+	}
+	if refusal, isRefused := errors.AsType[*Error](err); isRefused {
+		u.written += refusal.changedKeys
+		refusal.Uncertain = refusal.Uncertain || u.written > 0
+		if lacksBatches(err) {
+			refusal.Message = "the agent is too old to write several keys at once"
+		}
+	}
+	if u.sent > 0 {
+		return fmt.Errorf("the request that begins with entry %d failed: %w", u.sent+1, err)
+	}
+	return err
+}
+
+// lacksBatches reports whether a write of several keys was refused by an agent of release 0.12, which takes it for that of an empty key.
+func lacksBatches(err error) bool { return ReasonOf(err) == api.ReasonBadKey }
+
+// DeleteAll deletes the keys that begin with a prefix, and returns their number. The agent refuses an empty prefix. The call is
+// no transaction, but it can be repeated. If it fails, more keys than the returned number may have been deleted.
+func (m Map) DeleteAll(ctx context.Context, prefix string) (deleted int, _ error) {
+	result, err := ask[api.MapDeleted](ctx, m.c, http.MethodDelete, withQuery(m.path+"/keys", url.Values{"prefix": {prefix}}), nil)
+	if lacksBatches(err) && prefix != "" {
+		return m.deleteEach(ctx, prefix)
+	}
+	if refusal, isRefused := errors.AsType[*Error](err); isRefused {
+		return refusal.changedKeys, err
+	}
+	return result.Deleted, err
+}
+
+// deleteEach is [Map.DeleteAll] with a request for each key. It lists all keys first, since release 0.12 does not wait for a slow reader.
+func (m Map) deleteEach(ctx context.Context, prefix string) (deleted int, _ error) {
+	var keys []string
+	for e, err := range m.Keys(ctx, prefix) {
+		if err != nil {
+			return 0, err
+		}
+		keys = append(keys, string(e.Key))
+	}
+	for i, key := range keys {
+		err := m.Delete(ctx, key, MapTerms{})
+		if refusal, isRefused := errors.AsType[*Error](err); isRefused && i > 0 {
+			refusal.Uncertain = true
+		}
+		if err != nil {
+			return i, err
+		}
+	}
+	return len(keys), nil
+}
