@@ -95,10 +95,21 @@ func (mapRestoreCmd) Help() string {
 		"Unlike \"kv restore\", the command does not save the values that it overwrites, so take a backup first."
 }
 
-// mapRestoreResult is the output of map restore --json.
-type mapRestoreResult struct {
+// mapWriteResult is the output of map restore and map import.
+type mapWriteResult struct {
 	Keys    int `json:"keys"`
 	Expired int `json:"expired"`
+}
+
+func (r mapWriteResult) print(t *terminal, verb string, asJSON bool) error {
+	if asJSON {
+		return printJSON(t.stdout, r)
+	}
+	text := verb + " " + counted(r.Keys, "key")
+	if r.Expired > 0 {
+		text += fmt.Sprintf("; left out: %d expired", r.Expired)
+	}
+	return t.println(text)
 }
 
 func (c *mapRestoreCmd) Run(t *terminal) error {
@@ -128,20 +139,12 @@ func (c *mapRestoreCmd) Run(t *terminal) error {
 		return fmt.Errorf("the restore is incomplete after %s; run it again: %w", counted(result.Keys, "key"), err)
 	case err != nil:
 		return err
-	case c.Prefix != nil && result == mapRestoreResult{}:
+	case c.Prefix != nil && result == mapWriteResult{}:
 		return fmt.Errorf("no key in the backup begins with %q", *c.Prefix)
-	case c.JSON:
-		return printJSON(t.stdout, result)
+	case c.DryRun:
+		return result.print(t, "dry run: would restore", c.JSON)
 	}
-	text := "restored "
-	if c.DryRun {
-		text = "dry run: would restore "
-	}
-	text += counted(result.Keys, "key")
-	if result.Expired > 0 {
-		text += fmt.Sprintf("; left out: %d expired", result.Expired)
-	}
-	return t.println(text)
+	return result.print(t, "restored", c.JSON)
 }
 
 // each calls a function with the entries of a backup that have the prefix.
@@ -184,7 +187,7 @@ func (c *mapRestoreCmd) verify(t *terminal, data io.Reader) (again io.ReadCloser
 // A restore sends a backup in parts of this size, so that it knows its progress, and --timeout applies to each.
 const restorePartKeys, restorePartBytes = 4096, 4 << 20
 
-func (c *mapRestoreCmd) send(t *terminal, from io.Reader, total int) (result mapRestoreResult, _ error) {
+func (c *mapRestoreCmd) send(t *terminal, from io.Reader, total int) (result mapWriteResult, _ error) {
 	restored := newKeyMeter(t, "restored", total)
 	var part []shard.Entry[[]byte]
 	size := 0

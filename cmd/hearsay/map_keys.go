@@ -8,7 +8,7 @@ import (
 	"iter"
 	"net"
 	"slices"
-	"sync"
+	"strconv"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client"
@@ -20,9 +20,11 @@ import (
 type mapKeyCmds struct {
 	Get     mapGetCmd     `cmd:"" help:"Print the value of a key. The exit code is 1 if the key does not exist, and 3 for other failures."`
 	Put     mapPutCmd     `cmd:"" help:"Set the value of a key."`
+	Add     mapAddCmd     `cmd:"" help:"Add a number to a counter, and print the sum."`
 	Delete  mapDeleteCmd  `cmd:"" help:"Delete a key, or all keys with a given prefix."`
 	List    mapListCmd    `cmd:"" help:"List keys and values."`
-	Watch   mapWatchCmd   `cmd:"" help:"Print the value of a key, and then each change, until interrupted."`
+	Import  mapImportCmd  `cmd:"" help:"Write many keys from JSON, such as the output of \"map list --json\"."`
+	Watch   mapWatchCmd   `cmd:"" help:"Print the value of a key, or of all keys with a prefix, and then each change, until interrupted."`
 	Backup  mapBackupCmd  `cmd:"" help:"Save a backup of a map."`
 	Restore mapRestoreCmd `cmd:"" help:"Write the keys of a backup to a map."`
 }
@@ -129,10 +131,8 @@ func (c *mapPutCmd) Run(t *terminal) error {
 		return err
 	}
 	terms.IfAbsent = c.IfAbsent
-	if c.TTL != nil {
-		if terms.TTL = *c.TTL; terms.TTL < time.Millisecond {
-			return atLeast("ttl", terms.TTL, time.Millisecond)
-		}
+	if terms.TTL, err = mapTTL(c.TTL); err != nil {
+		return err
 	}
 	value, err := c.Value.read(t, c.File, shard.ValueMax+1)
 	if err != nil {
@@ -144,66 +144,46 @@ func (c *mapPutCmd) Run(t *terminal) error {
 	}))
 }
 
-type mapDeleteCmd struct {
+// mapTTL returns the value of a flag --ttl, or 0 without one.
+func mapTTL(flag *time.Duration) (time.Duration, error) {
+	if flag == nil {
+		return 0, nil
+	}
+	return *flag, atLeast("ttl", *flag, time.Millisecond)
+}
+
+type mapAddCmd struct {
 	connection
-	Recurse bool `xor:"condition" help:"Delete all keys that begin with KEY, and print how many there were."`
-	All     bool `xor:"condition" help:"Delete all keys of the map, and print how many there were."`
-	ifMatch
+	TTL *time.Duration `name:"ttl" type:"ttl" placeholder:"TIME" help:"If this creates the key, the time after which it expires, or never (default: the TTL of the map)."`
 	namedMap
-	Key string `arg:"" optional:""`
+	Key    string `arg:""`
+	Number string `arg:"" optional:"" default:"1" help:"The decimal integer to add, which may be negative (default: 1)."`
 }
 
-func (c *mapDeleteCmd) Run(t *terminal) error {
-	terms, err := c.terms()
-	switch {
-	case err != nil:
-		return err
-	case c.All && c.Key != "":
-		return usagef("--all takes no key; to delete the keys with a prefix, use --recurse")
-	case !c.All && c.Key == "": // an unset variable must not clear the map
-		return usagef("the key is empty; to delete all keys of the map, use --all")
-	case c.All || c.Recurse:
-		return c.deleteBelow(t)
-	}
-	return unanswered(c.do(t, func(ctx context.Context, cl *client.Client) error { return cl.Map(c.Name).Delete(ctx, c.Key, terms) }))
+// Help is shown below the line of the command.
+func (mapAddCmd) Help() string {
+	return "A missing key counts as 0, and an existing key keeps its expiry. The command fails if the value or the sum is no decimal integer of 64 bits. " +
+		"Of the additions on two sides of a partition, only one side's remain."
 }
 
-// deletionsAtOnce is how many deletions are in flight, so that they share the syncs of the disks.
-const deletionsAtOnce = 16
-
-// deleteBelow lists all keys first, so that it deletes none if some are unavailable.
-func (c *mapDeleteCmd) deleteBelow(t *terminal) error {
-	if err := c.keep(t); err != nil {
-		return err
+func (c *mapAddCmd) Run(t *terminal) error {
+	n, err := strconv.ParseInt(c.Number, 10, 64) // the parser of flags would take 010 for 8
+	if err != nil {
+		return usagef("%q is no decimal integer of 64 bits", c.Number)
 	}
-	keys, err := listMap(t, &c.connection, c.Name, c.Key, client.Map.Keys)
+	ttl, err := mapTTL(c.TTL)
 	if err != nil {
 		return err
 	}
-	m := c.kept.Map(c.Name)
-	done := newKeyMeter(t, "deleted", len(keys))
-	ctx, fail := context.WithCancelCause(t.ctx)
-	defer fail(nil)
-	var workers sync.WaitGroup
-	for first := range deletionsAtOnce {
-		workers.Go(func() {
-			for i := first; i < len(keys) && ctx.Err() == nil; i += deletionsAtOnce {
-				_, err := within(t, c.Timeout, func(ctx context.Context) (struct{}, error) {
-					return struct{}{}, m.Delete(ctx, string(keys[i].Key), client.MapTerms{})
-				})
-				if err != nil {
-					fail(unanswered(err))
-					return
-				}
-				done.add(1)
-			}
-		})
+	var sum int64
+	err = c.do(t, func(ctx context.Context, cl *client.Client) (err error) {
+		sum, err = cl.Map(c.Name).Add(ctx, c.Key, n, ttl)
+		return err
+	})
+	if err != nil {
+		return unanswered(err)
 	}
-	workers.Wait()
-	if deleted := done.end(); deleted < len(keys) {
-		return fmt.Errorf("deleted %d of %s, and then one failed: %w", deleted, counted(len(keys), "key"), context.Cause(ctx))
-	}
-	return t.println("deleted " + counted(len(keys), "key"))
+	return t.println(strconv.FormatInt(sum, 10))
 }
 
 // listMap returns a whole listing, in the order of its keys.
@@ -230,14 +210,20 @@ type mapListing func(client.Map, context.Context, string) iter.Seq2[api.MapEntry
 
 type mapListCmd struct {
 	reading
-	Keys bool `help:"Print only the keys, one per line."`
+	Keys bool     `help:"Print only the keys, one per line."`
+	Key  []string `placeholder:"KEY" sep:"none" help:"Include only this key, if it exists. May be repeated."`
 	namedMap
 	Start string `arg:"" optional:"" help:"Include only keys with this prefix (default: all keys)."`
 }
 
 func (c *mapListCmd) Run(t *terminal) error {
 	list := client.Map.All
-	if c.Keys {
+	switch {
+	case len(c.Key) > 0 && c.Start != "":
+		return usagef("want --key or a prefix, not both")
+	case len(c.Key) > 0:
+		list = c.listNamed
+	case c.Keys:
 		list = client.Map.Keys
 	}
 	entries, err := listMap(t, &c.connection, c.Name, c.Start, list)
@@ -262,29 +248,52 @@ func (c *mapListCmd) Run(t *terminal) error {
 	return table(t.stdout, rows)
 }
 
+// listNamed is the [mapListing] of the keys of --key.
+func (c *mapListCmd) listNamed(m client.Map, ctx context.Context, _ string) iter.Seq2[api.MapEntry, error] { //nolint:revive // the order of a method expression
+	return func(yield func(api.MapEntry, error) bool) {
+		entries, err := m.GetAll(ctx, c.Key)
+		if err != nil {
+			yield(api.MapEntry{}, err)
+		}
+		for _, e := range entries {
+			if !yield(e, nil) {
+				return
+			}
+		}
+	}
+}
+
 type mapWatchCmd struct {
 	connection
-	Exec        string        `placeholder:"COMMAND" xor:"output" help:"Run a program immediately and after each change, until interrupted. The program receives the entry on standard input, as --json prints it. To use a shell, write sh -c '…'."`
+	Recurse     bool          `help:"Watch all keys that begin with KEY, or without KEY the whole map."`
+	Exec        string        `placeholder:"COMMAND" xor:"output" help:"Run a program immediately and after each change, until interrupted. The program receives the entry on standard input, as --json prints it, or with --recurse all entries, as \"map list --json\" prints them. To use a shell, write sh -c '…'."`
 	ExecTimeout time.Duration `placeholder:"TIME" help:"Stop the --exec program if it runs for longer than this (default: no limit)."`
-	Count       int           `placeholder:"N" help:"Stop after N changes. The initial state counts as a change."`
+	Count       int           `placeholder:"N" help:"Stop after N changes. The initial state of each key counts as a change."`
 	JSON        bool          `name:"json" xor:"output" help:"Print one JSON object per line."`
 	namedMap
-	Key string `arg:""`
+	Key string `arg:"" optional:""`
 }
 
 // Help is shown below the line of the command.
 func (mapWatchCmd) Help() string {
-	return "If the key changes faster than the command can follow, it skips to the latest value. It waits while the key or the agent is unavailable."
+	return "If a key changes faster than the command can follow, it skips to the latest value. It waits while keys or the agent are unavailable, " +
+		"and then prints what has changed. With --recurse and --json, the line {\"current\":true} follows the initial entries."
 }
 
 func (c *mapWatchCmd) Run(t *terminal) error {
 	if err := atLeast("count", c.Count, 0); err != nil {
 		return err
 	}
+	if c.Key == "" && !c.Recurse {
+		return usagef("want a key; to watch all keys of the map, use --recurse")
+	}
 	if err := c.keep(t); err != nil {
 		return err
 	}
 	m := c.kept.Map(c.Name)
+	if c.Recurse {
+		return c.watchAll(t, m)
+	}
 	watch := func(ctx context.Context) iter.Seq2[api.MapEntry, error] { return m.Watch(ctx, c.Key) }
 	if c.Exec != "" {
 		return c.execute(t, m, watch)

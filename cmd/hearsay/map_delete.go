@@ -1,0 +1,96 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
+)
+
+type mapDeleteCmd struct {
+	connection
+	Recurse bool `xor:"condition" help:"Delete all keys that begin with KEY, and print how many there were."`
+	All     bool `xor:"condition" help:"Delete all keys of the map, and print how many there were."`
+	ifMatch
+	namedMap
+	Key string `arg:"" optional:""`
+}
+
+func (c *mapDeleteCmd) Run(t *terminal) error {
+	terms, err := c.terms()
+	switch {
+	case err != nil:
+		return err
+	case c.All && c.Key != "":
+		return usagef("--all takes no key; to delete the keys with a prefix, use --recurse")
+	case !c.All && c.Key == "": // an unset variable must not clear the map
+		return usagef("the key is empty; to delete all keys of the map, use --all")
+	case c.All || c.Recurse:
+		return c.deleteMany(t)
+	}
+	return unanswered(c.do(t, func(ctx context.Context, cl *client.Client) error { return cl.Map(c.Name).Delete(ctx, c.Key, terms) }))
+}
+
+func (c *mapDeleteCmd) deleteMany(t *terminal) error {
+	meter := newKeyMeter(t, "deleted", 0)
+	err := c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) (err error) {
+		m, prefixes := cl.Map(c.Name), []string{c.Key}
+		if c.All {
+			if prefixes, err = firstBytes(ctx, m, p); err != nil {
+				return err
+			}
+		}
+		defer renewWhileAlive(ctx, cl, p)()
+		for _, prefix := range prefixes {
+			deleted, err := m.DeleteAll(ctx, prefix)
+			meter.add(deleted)
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	deleted := meter.end()
+	switch {
+	case err != nil && deleted > 0:
+		return fmt.Errorf("the deletion is incomplete after at least %s; run it again: %w", counted(deleted, "key"), err)
+	case err != nil:
+		return unanswered(err)
+	}
+	return t.println("deleted " + counted(deleted, "key"))
+}
+
+// firstBytes returns prefixes that cover all keys of a map, since an agent refuses to delete the empty prefix.
+func firstBytes(ctx context.Context, m client.Map, p *progress) (prefixes []string, _ error) {
+	for e, err := range m.Keys(ctx, "") {
+		if err != nil {
+			return nil, err
+		}
+		p.renew()
+		if first := string(e.Key[:min(len(e.Key), 1)]); !slices.Contains(prefixes, first) {
+			prefixes = append(prefixes, first)
+		}
+	}
+	return prefixes, nil
+}
+
+// renewWhileAlive lets a request take any time while the agent answers others, until stop is called. It is for a request
+// that transfers no data while it works, and which the agent itself ends if it stalls.
+func renewWhileAlive(ctx context.Context, cl *client.Client, p *progress) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var prober sync.WaitGroup
+	prober.Go(func() {
+		for sleep.For(ctx, p.limit/3) {
+			if cl.Alive(ctx) == nil {
+				p.renew()
+			}
+		}
+	})
+	return func() {
+		cancel()
+		prober.Wait()
+	}
+}

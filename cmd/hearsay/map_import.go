@@ -1,0 +1,97 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/hearsay-gossip/hearsay/client"
+	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
+)
+
+type mapImportCmd struct {
+	connection
+	TTL  *time.Duration `name:"ttl" type:"ttl" placeholder:"TIME" help:"Time after which the entries without an expiry expire, or never (default: the TTL of the map)."`
+	JSON bool           `name:"json" help:"Print JSON."`
+	namedMap
+	File source `arg:"" optional:"" help:"The file to read (default: standard input)."`
+}
+
+// Help is shown below the line of the command.
+func (mapImportCmd) Help() string {
+	return `Reads the output of "map list --json", or lines such as {"key": "a", "value": "b"}, which may be compressed with gzip. ` +
+		"Entries keep their expiry times, and those that have expired are left out. Other keys stay as they are.\n\n" +
+		"The command writes while it reads. It stops at the first bad line, and says how many keys it has written before. " +
+		"If an import is interrupted, run it again."
+}
+
+func (c *mapImportCmd) Run(t *terminal) error {
+	ttl, err := mapTTL(c.TTL)
+	if err != nil {
+		return err
+	}
+	input, err := c.open(t)
+	if err != nil {
+		return err
+	}
+	defer input.Close()
+	defer context.AfterFunc(t.ctx, func() { _ = input.Close() })() // an interrupt ends the wait for input
+
+	meter, written := newKeyMeter(t, "importing:", 0), 0
+	err = c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) (err error) {
+		written, err = cl.Map(c.Name).PutAll(ctx, entriesIn(&pacedInput{input, p}, meter), ttl)
+		return err
+	})
+	read := meter.end()
+	_, isBadLine := errors.AsType[*maps.LineError](err)
+	switch {
+	case err != nil && t.ctx.Err() != nil:
+		return fmt.Errorf("the import was interrupted after at least %s; run it again", counted(written, "key"))
+	case isBadLine:
+		return fmt.Errorf("%w; imported %s before it", err, counted(written, "key"))
+	case err != nil && written > 0:
+		return fmt.Errorf("the import is incomplete after at least %s; run it again: %w", counted(written, "key"), err)
+	case err != nil:
+		return unanswered(err)
+	}
+	return mapWriteResult{Keys: written, Expired: read - written}.print(t, "imported", c.JSON)
+}
+
+func (c *mapImportCmd) open(t *terminal) (io.ReadCloser, error) {
+	if c.File.given && !c.File.stdin {
+		return os.Open(strings.TrimPrefix(c.File.text, "@"))
+	}
+	if file, isFile := t.stdin.(*os.File); isFile && isTerminal(file) && !c.File.given {
+		return nil, usagef("nothing to import: name a file, or redirect the input")
+	}
+	return piped(func(w io.Writer) error { // unlike standard input, a pipe can be closed during a read
+		_, err := io.Copy(w, t.stdin)
+		return err
+	}), nil
+}
+
+// entriesIn yields the entries of a batch that may be compressed, and counts them.
+func entriesIn(input io.Reader, meter *keyMeter) iter.Seq2[api.MapEntry, error] {
+	return func(yield func(api.MapEntry, error) bool) {
+		text, err := maps.Unpack(input)
+		if err != nil {
+			yield(api.MapEntry{}, err)
+			return
+		}
+		for e, err := range maps.ReadLines(text) {
+			if errors.Is(err, io.ErrUnexpectedEOF) { // of gzip, and no sign of an agent that is gone
+				err = errors.New("the compressed input is truncated")
+			}
+			if !yield(api.MapEntry{Key: api.Bytes(e.Key), Value: e.Value, Expires: e.Expires}, err) {
+				return
+			}
+			meter.add(1)
+		}
+	}
+}
