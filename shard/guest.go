@@ -33,7 +33,7 @@ func connect(node *hearsay.Node, cfg host.Config) (*guest, error) {
 		members.KeepToExposed()
 	}
 	g.calls = call.New(g.ctx, call.Config{
-		Node: node, Roster: members, Merge: cfg.Merge, Load: cfg.Load, TTL: cfg.TTL, Room: sync.OnceValue(cfg.ConnectedRoom),
+		Node: node, Roster: members, Merge: cfg.Merge, Load: cfg.Load, TTL: cfg.TTL, NearTTL: cfg.NearTTL, Room: sync.OnceValue(cfg.ConnectedRoom),
 	})
 	context.AfterFunc(g.ctx, door.Inside.AddConnectedShard(node, g))
 	members.Follow(nil, g.stop)
@@ -63,5 +63,6 @@ func (g *guest) Register(string, host.Operation) {}
 func (g *guest) Explain(err error) error         { return err }
 
 func (g *guest) Stats() hearsay.ShardStats {
-	return hearsay.ShardStats{Name: g.name, Calls: g.calls.Stats()}
+	loads, bypasses := g.calls.Loads()
+	return hearsay.ShardStats{Name: g.name, Calls: g.calls.Stats(), Loads: loads, Bypasses: bypasses}
 }

@@ -27,6 +27,12 @@ func (inside) Concurrent(v Version) int {
 	return call.Versions(tag)
 }
 
+// Get is [Map.Get] with the key's expiry and version. Unlike [Map.Entry], it may return a near copy.
+func (inside) Get(ctx context.Context, m *Map[[]byte], key string) (Entry[[]byte], error) {
+	e, err := m.calls.Get(ctx, key, m.terms.ofLoads())
+	return bytesOf(e), m.describe("get", err)
+}
+
 // GetApart returns the concurrent values of a key without merging them, the latest first. All have the key's version.
 func (inside) GetApart(ctx context.Context, m *Map[[]byte], key string) ([]Entry[[]byte], error) {
 	all, err := m.calls.GetApart(ctx, key)

@@ -65,7 +65,8 @@ func Open[V any](ctx context.Context, node *hearsay.Node, name string, opts Opti
 // front ends. While no member holds the map, its keys are unavailable.
 //
 // Of the options, Codec must fit the stored values, and Copies matters only for [Map.Locate]. Merge, Load and operations run at this node if
-// a key's owner lacks them. The others have no effect. Errors: [ErrOptions], [ErrClosed], and that of the context.
+// a key's owner lacks them, and Load also if a cache cannot answer. NearTTL works as at a holder, and needs Cache. MaxBytes limits the
+// node's near copies and watches. The others have no effect. Errors: [ErrOptions], [ErrClosed], and that of the context.
 func Connect[V any](ctx context.Context, node *hearsay.Node, name string, opts Options[V]) (*Map[V], error) {
 	if err := check(ctx, node, opts.validate(name, false)); err != nil {
 		return nil, err
@@ -116,7 +117,8 @@ func (m *Map[V]) describe(call string, err error) error {
 	return nil
 }
 
-// Get returns the value of a key, and whether the key exists. Errors: [ErrUnavailable], [ErrTooLarge], [ErrClosed],
+// Get returns the value of a key, and whether the key exists. For a cache, see [Options.Load] and [Options.NearTTL].
+// Errors: [ErrUnavailable], [ErrTooLarge], [ErrClosed],
 // [typed.ErrDecode], and those of [Options.Load] and the context.
 func (m *Map[V]) Get(ctx context.Context, key string) (value V, found bool, err error) {
 	encoded, err := m.calls.Get(ctx, key, m.terms.ofLoads())
@@ -153,7 +155,8 @@ func (m *Map[V]) editToSet(value V) (edit message.Edit, err error) {
 }
 
 // Delete removes a key, if it exists. Errors: [ErrUnavailable], [ErrTooLarge], [ErrClosed], and that of the context. It fails with
-// [ErrFull] only while the key has a single running copy, because no other member has room for it. See also [ErrUncertain].
+// [ErrFull] only while the key has a single running copy, because no other member has room for it. See also [ErrUncertain], which a
+// cache returns while it may be cut off from most of its members.
 func (m *Map[V]) Delete(ctx context.Context, key string) error {
 	return m.describe("delete", m.calls.Delete(ctx, key))
 }
@@ -161,6 +164,8 @@ func (m *Map[V]) Delete(ctx context.Context, key string) error {
 // Update replaces the value of a key with the result of f, and returns the new value. f runs in the caller's goroutine. Its first run may get
 // an outdated value from this member's own copy. If so, or if another write comes between, that run has no effect and f runs again. It should
 // therefore have no side effects. The key keeps its expiry, unless the [Terms] or the [Options] have a TTL.
+//
+// In a cache with [Options.Load], a missing key is loaded first, and the update fails if that does.
 //
 // Concurrent updates of a key take turns, and share their round trips. During a turn, other writes of the key wait, but for a second at
 // most. For a key that is very busy, [Map.Op] is quicker.
@@ -175,7 +180,7 @@ func (m *Map[V]) Update(ctx context.Context, key string, f func(value V, found b
 	var value V
 	expiry, err := m.terms.expiry()
 	if err == nil {
-		err = m.calls.Update(ctx, key, func(old message.Entry) (edit message.Edit, err error) {
+		err = m.calls.Update(ctx, key, expiry, func(old message.Entry) (edit message.Edit, err error) {
 			var unknown codec.Unknown
 			if value = *new(V); old.Found {
 				value, unknown, err = m.values.decodeAll(old.Value)

@@ -140,7 +140,7 @@ func (o *operation[V, A, R]) callEncoded(ctx context.Context, key string, argume
 	if ran {
 		return result, err
 	}
-	err = calls.Update(ctx, key, func(old message.Entry) (edit message.Edit, _ error) {
+	err = calls.Update(ctx, key, expiry, func(old message.Entry) (edit message.Edit, _ error) {
 		err := call.Guard(calls.Node, o.name, func() (err error) {
 			var encoded []byte
 			edit, encoded, err = o.run(old, argument, expiry)

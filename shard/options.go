@@ -62,7 +62,7 @@ var (
 )
 
 // Options configure a member's part of a map. The zero value of a field means its default. Members may have different options, as
-// they do during a rollout. For each key, those of its owner apply.
+// they do during a rollout. For each key, those of its owner apply, except for NearTTL.
 type Options[V any] struct {
 	// Merge combines two values that were written concurrently, by two owners of a key. [Open] requires it, except for a cache.
 	// The owners' clocks decide which value is the earlier one. Merge runs at the key's owner for each read, until the key is
@@ -98,11 +98,28 @@ type Options[V any] struct {
 	// Cache says that the data can be made again. It implies InMemory. While all members say so, a full map evicts the keys that were used
 	// least, and the keys of a lost member are missing. If both sides of a partition have written to a shard, all its keys are dropped,
 	// so that no invalidation is lost. [Map.Close] never returns [ErrLastCopy], and a start does not wait for other members.
+	//
+	// While at least half of the members are silent, and not proven to have crashed, a deletion takes effect at the others, and fails with
+	// [ErrUncertain]. The silent members would keep the key if this side were restarted before it meets them, so repeat the deletion later.
 	Cache bool
-	// Load fetches a key that a cache lacks, and reports whether the source has it. [Map.Get] runs it at the key's owner, once for all
-	// concurrent callers in the cluster. Its context ends after a minute, and not with that of a caller. The result is not stored if it is
-	// an error, or if the key has been written or deleted since Load began. Of an error, callers get only the text.
+	// Load fetches a key that a cache lacks, and reports whether the source has it. Reads, updates and operations run it at the key's owner,
+	// once for all concurrent callers in the cluster. The result is not stored if it is an error or exceeds [ValueMax], or if the key has been
+	// written or deleted since Load began. Of an error, callers get only the text.
+	//
+	// If the cache cannot answer, [Map.Get] and [Map.GetAll] run Load at their own member, return the result, and store nothing. That is so
+	// if the key or its value is too large, if the key has no owner, or if the owner refuses connections, has been silent for a second, or has
+	// waited as long for other members. Callers that come during such a load share the next one.
+	//
+	// The context of Load ends after a minute. If all its callers have gone, a load that can still be stored goes on, so that a slow source
+	// fills the cache too. A member keeps the oldest 64 of such loads, and cancels all others that have no caller.
 	Load func(ctx context.Context, key string) (V, bool, error)
+	// NearTTL is how long this member of a cache may repeat a value that it has read, without asking the key's owner. That makes
+	// [Map.Get] and [Map.GetAll] cheap for hot keys, but they may miss the writes of other members for that long. This member's own writes
+	// and deletions take effect at once, and no value outlasts its expiry. By default, each read asks the owner.
+	//
+	// These near copies take up to a sixteenth of MaxBytes, in addition to it. Missing keys have none. The owner hears of the reads every
+	// few seconds, so that it does not evict their keys.
+	NearTTL time.Duration
 	// Exposed lets agents read and write the keys for their clients, as the bytes that Codec makes. They do so only while all holders
 	// of the map have set it. A client can write any bytes, so a value may then fail to decode.
 	Exposed bool
@@ -145,6 +162,12 @@ func (o Options[V]) validate(name string, holds bool) error {
 	if holds && o.Load != nil && !o.Cache {
 		refuse("Load needs Cache")
 	}
+	if o.NearTTL < 0 {
+		refuse("NearTTL %v is negative", o.NearTTL)
+	}
+	if o.NearTTL > 0 && !o.Cache {
+		refuse("NearTTL needs Cache")
+	}
 	return errors.Join(errs...)
 }
 
@@ -153,7 +176,7 @@ var onViolation func(error)
 
 func (o Options[V]) config(name string, values coder[V]) host.Config {
 	cfg := host.Config{
-		Name: name, Shards: cmp.Or(o.shards, shardsDefault), Copies: cmp.Or(o.Copies, copiesDefault), TTL: o.TTL,
+		Name: name, Shards: cmp.Or(o.shards, shardsDefault), Copies: cmp.Or(o.Copies, copiesDefault), TTL: o.TTL, NearTTL: o.NearTTL,
 		MaxBytes: o.MaxBytes, ProcessLimit: memlimit.OfProcess, InMemory: o.InMemory, Cache: o.Cache, FS: o.fs,
 		Agent: o.isAgent, Exposed: o.Exposed, OnViolation: onViolation,
 	}

@@ -34,9 +34,10 @@ func (v Version) tag() (_ string, isValid bool) {
 	return string(tag), isValid
 }
 
-// Entry is [Map.Get] with the key's expiry and version.
+// Entry is [Map.Get] with the key's expiry and version. It always asks the key's owner, so it neither uses a near copy nor bypasses a
+// cache. If a cache has not stored the value that it has loaded, that has a version which never matches.
 func (m *Map[V]) Entry(ctx context.Context, key string) (Entry[V], error) {
-	encoded, err := m.calls.Get(ctx, key, m.terms.ofLoads())
+	encoded, err := m.calls.Entry(ctx, key, m.terms.ofLoads())
 	e := Entry[V]{Key: key}
 	if err == nil {
 		e, err = m.decodeEntry(encoded)

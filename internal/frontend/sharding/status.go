@@ -61,6 +61,7 @@ type Status struct {
 	Shortage                   string  // set if it does so because too few disks have room
 	Scarcity                   string  // set if its own disk lacks room, or will soon
 	CallsPerSecond             float64 // that it has served in the last few seconds
+	Loads, Bypasses            uint64  // of a cache, since the member has opened it
 
 	Owned int // shards
 	// Unsettled are the shards that it does not know to have an owner and all their copies, and Unavailable those of its own of

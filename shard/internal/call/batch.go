@@ -41,25 +41,28 @@ type parcel struct {
 }
 
 // attemptAll makes the first attempt at some calls. op is [message.Reads] or [message.Writes].
-func (c *Caller) attemptAll(ctx context.Context, op message.Op, calls []message.Request) batch {
+func (c *Caller) attemptAll(ctx context.Context, op message.Op, calls []message.Request, fallback fallback) batch {
 	b := batch{calls, slices.Repeat([]message.Response{{Status: message.Moved}}, len(calls))}
 	if ctx.Err() != nil {
 		return b
 	}
-	parcels := c.pack(calls)
+	parcels := c.pack(calls, fallback)
 	_ = pace.Each(ctx, len(parcels), len(parcels), func(ctx context.Context, i int) error { // it fails only if the function does
-		c.send(ctx, op, parcels[i], b)
+		c.send(ctx, op, parcels[i], b, fallback)
 		return nil
 	})
 	return b
 }
 
-// pack divides calls among their owners. It leaves out those that have no owner which takes batches.
-func (c *Caller) pack(calls []message.Request) (parcels []*parcel) {
-	view := c.Roster.View()
+// pack divides calls among their owners. It leaves out those that have no owner which takes batches, and those that bypass the cache.
+func (c *Caller) pack(calls []message.Request, fallback fallback) (parcels []*parcel) {
+	view, now := c.Roster.View(), c.now()
 	open := map[uint64]*parcel{}
 	for i := range calls {
 		q := &calls[i]
+		if len(q.Key) > message.KeyMax || (fallback == bypassCache && c.cannotAnswer(q, now)) {
+			continue
+		}
 		owner := view.Owner(q.Shard)
 		p := open[owner]
 		if p == nil || len(p.encoded) >= requestBytes {
@@ -78,10 +81,20 @@ func (c *Caller) pack(calls []message.Request) (parcels []*parcel) {
 }
 
 // send sends a parcel once, and sets the responses of its calls.
-func (c *Caller) send(ctx context.Context, op message.Op, p *parcel, b batch) {
+func (c *Caller) send(ctx context.Context, op message.Op, p *parcel, b batch, fallback fallback) {
 	first := &b.calls[p.calls[0]]
 	q := &message.Request{Op: op, Key: first.Key, Shard: first.Shard, Value: p.encoded} // if it is abandoned, it counts for that key
-	r, unanswered := c.attempt(ctx, p.owner, q, message.CallTimeout, false)
+	var r message.Response
+	var unanswered *pending
+	if fallback == bypassCache {
+		reads := make([]*message.Request, len(p.calls))
+		for k, i := range p.calls {
+			reads[k] = &b.calls[i]
+		}
+		r, unanswered = c.attemptRead(ctx, p.owner, q, false, c.now(), reads...)
+	} else {
+		r, unanswered = c.attempt(ctx, p.owner, q, message.CallTimeout, false)
+	}
 	if unanswered != nil && op.Writes() {
 		c.abandon(unanswered, p.owner, q, true)
 	}
@@ -139,26 +152,32 @@ func (c *Caller) GetAll(ctx context.Context, keys []string, expiry message.Expir
 }
 
 func (c *Caller) getBatch(ctx context.Context, keys []string, expiry message.Expiry, entries []message.Entry) error {
-	calls, began := make([]message.Request, len(keys)), c.now()
-	for i, key := range keys {
-		if err := checkSize(key, nil); err != nil {
-			return err
-		}
-		calls[i] = c.requestToGet(key, expiry)
+	type asked struct {
+		entry *message.Entry
+		read  nearRead
 	}
-	b := c.attemptAll(ctx, message.Reads, calls)
+	calls, places, began := make([]message.Request, 0, len(keys)), make([]asked, 0, len(keys)), c.now()
+	for i, key := range keys {
+		if e := c.getNear(ctx, key, began); e != nil {
+			entries[i] = *e
+			continue
+		}
+		calls, places = append(calls, c.requestToGet(key, expiry)), append(places, asked{&entries[i], c.near.beginRead(key, began)})
+	}
+	b := c.attemptAll(ctx, message.Reads, calls, c.fallbackOfReads())
 	settle := func(i int) (err error) {
 		defer c.count(getCall, calls[i].Shard, began, &err)
-		r := &b.responses[i]
+		r, to := &b.responses[i], places[i]
 		if err := errorOf(r); err != nil {
 			return err
 		}
 		r.Value = strings.Clone(r.Value) // the program may keep one value of many
-		entries[i], err = c.entryIn(keys[i], r)
+		*to.entry, err = c.entryIn(calls[i].Key, r)
+		c.keepNear(to.read, *to.entry)
 		return err
 	}
 	return c.finishAll(ctx, b, settle, func(ctx context.Context, i int) (err error) {
-		entries[i], err = c.Get(ctx, keys[i], expiry)
+		*places[i].entry, err = c.Get(ctx, calls[i].Key, expiry)
 		return err
 	})
 }
@@ -169,7 +188,7 @@ func (c *Caller) Len(ctx context.Context) (n int, _ error) {
 	for shard := range calls {
 		calls[shard] = message.Request{Op: message.Count, Shard: shard}
 	}
-	b := c.attemptAll(ctx, message.Reads, calls)
+	b := c.attemptAll(ctx, message.Reads, calls, waitForOwner)
 	settle := func(shard int) error { return errorOf(&b.responses[shard]) }
 	err := c.finishAll(ctx, b, settle, func(ctx context.Context, shard int) (err error) {
 		b.responses[shard], err = c.do(ctx, &calls[shard])

@@ -46,6 +46,8 @@ type Config struct {
 	Load   Load          // likewise
 	TTL    time.Duration // that the owners presumably apply
 	Room   func() int64  // returns the present memory limit of the map at this member
+	// NearTTL is how long a cache may repeat what it has read; 0 for not at all.
+	NearTTL time.Duration
 }
 
 // Caller makes the calls of one member. It is safe for concurrent use. An error wraps [ErrUncertain] if a write may have taken effect.
@@ -57,6 +59,8 @@ type Caller struct {
 	spare  sync.Pool // of *pending
 
 	mirrors mirrors
+	loader  loader
+	near    *nearCache // nil without a NearTTL
 
 	abandoned link.Abandoned // at this member; see [Caller.abandonedAt]
 
@@ -72,6 +76,8 @@ type shard struct {
 	seen     replica.Vector // the newest state on which a response has rested
 	updates  map[string]*updates
 	feeds    map[string]*feed
+	bypasses map[string]*bypasses
+	probe    probe // it needs no lock
 
 	abandoned map[string]int64 // the size of the abandoned writes of each key that are unanswered
 }
@@ -92,7 +98,12 @@ var errNoHolder = fmt.Errorf("%w: no member holds the map", ErrUnavailable)
 
 // New returns a caller that works until ctx ends.
 func New(ctx context.Context, cfg Config) *Caller {
-	return &Caller{Config: cfg, counts: counts{origin: time.Now()}, ctx: ctx, shards: make([]shard, len(cfg.Roster.View().Homes))}
+	c := &Caller{Config: cfg, counts: counts{origin: time.Now()}, ctx: ctx, shards: make([]shard, len(cfg.Roster.View().Homes))}
+	if cfg.NearTTL > 0 {
+		c.near = newNearCache(cfg.NearTTL, cfg.Room)
+		go c.reportNearReads()
+	}
+	return c
 }
 
 // Drain refuses further writes, and waits for those in progress until ctx ends.
@@ -126,7 +137,7 @@ func (c *Caller) Delete(ctx context.Context, key string) (err error) {
 // Run has the owner of a key run an operation, and returns its result. ran is false if the owner lacks the operation, and no other has run it.
 func (c *Caller) Run(ctx context.Context, key, name string, argument []byte, expiry message.Expiry) (result string, ran bool, err error) {
 	q := c.request(message.Run, key)
-	q.Name, q.Value, q.Expiry = name, argument, expiry
+	q.Name, q.Value, q.Expiry, q.Flags = name, argument, expiry, c.loadFlags()
 	began := c.now()
 	r, err := c.do(ctx, q)
 	if errors.Is(err, errNoOperation) && !errors.Is(err, ErrUncertain) {
@@ -151,6 +162,11 @@ func (c *Caller) do(ctx context.Context, q *message.Request) (message.Response, 
 
 // try is [Caller.do], and also reports whether an attempt before the last one may have taken effect.
 func (c *Caller) try(ctx context.Context, q *message.Request) (r message.Response, uncertain bool, err error) {
+	return c.tryWith(ctx, q, waitForOwner)
+}
+
+// tryWith is [Caller.try] with a choice of what to do if a cache cannot answer.
+func (c *Caller) tryWith(ctx context.Context, q *message.Request, fallback fallback) (r message.Response, uncertain bool, err error) {
 	if err := checkSize(q.Key, q.Value); err != nil {
 		return r, false, err
 	}
@@ -162,9 +178,17 @@ func (c *Caller) try(ctx context.Context, q *message.Request) (r message.Respons
 			return r, false, ErrClosed
 		}
 		s.beginWrite(q)
+		defer c.near.drop(q.Key)
+		if view := c.Roster.View(); view.IsCache && takesSpans(view, view.Owner(q.Shard)) {
+			q.Flags |= message.TakesUnconfirmed
+		}
 	}
-	r, uncertain, err = c.retry(ctx, q)
+	r, uncertain, err = c.retry(ctx, q, fallback)
 	s.end(q, &r, uncertain)
+	isDeletion := q.Op == message.Delete || (q.Op == message.Swap && q.Flags&message.Removes != 0)
+	if isDeletion && err == nil && c.Roster.View().IsOutnumbered { // the owner does not say so for a retry, or if it runs release 0.12
+		err = errUnconfirmed
+	}
 	return r, uncertain, err
 }
 
@@ -215,7 +239,7 @@ func (s *shard) beginWrite(q *message.Request) {
 }
 
 // retry sends a request until an owner has answered it for good.
-func (c *Caller) retry(ctx context.Context, q *message.Request) (_ message.Response, uncertain bool, _ error) {
+func (c *Caller) retry(ctx context.Context, q *message.Request, fallback fallback) (_ message.Response, uncertain bool, _ error) {
 	began := time.Now()
 	var pause pace.Backoff
 	var owner *roster.Peer
@@ -234,6 +258,8 @@ func (c *Caller) retry(ctx context.Context, q *message.Request) (_ message.Respo
 			err = ctx.Err()
 		case waited >= message.CallTimeout:
 			err = fmt.Errorf("%w: no answer for %v", ErrUnavailable, message.CallTimeout)
+		case fallback == bypassCache && c.cannotAnswer(q, began.Sub(c.origin)+waited):
+			return message.Response{}, false, errCannotAnswer
 		}
 		if err != nil {
 			return message.Response{}, uncertain, c.blame(owner, err)
@@ -245,9 +271,17 @@ func (c *Caller) retry(ctx context.Context, q *message.Request) (_ message.Respo
 			return message.Response{}, uncertain, errRegroup
 		}
 		owner = view.Peers[view.Owner(q.Shard)]
-		r, unanswered := c.attempt(ctx, owner, q, message.CallTimeout-waited, pause > 0)
-		if unanswered != nil && q.Op.Writes() { // the call has run out of time, so no further attempt follows
-			c.abandon(unanswered, owner, q, uncertain)
+		var r message.Response
+		var unanswered *pending
+		if fallback == bypassCache {
+			r, unanswered = c.attemptRead(ctx, owner, q, pause > 0, began.Sub(c.origin), q)
+		} else {
+			r, unanswered = c.attempt(ctx, owner, q, message.CallTimeout-waited, pause > 0)
+		}
+		if unanswered != nil { // the call has run out of time or bypasses the cache, so the next pass ends it
+			c.leave(unanswered, view, q, uncertain)
+			uncertain = uncertain || q.Op.Writes()
+			continue
 		}
 		if r.Status == message.Conflict && uncertain && q.Op == message.Swap {
 			// An earlier owner may have applied the swap, which Update is about to replace.
@@ -261,13 +295,30 @@ func (c *Caller) retry(ctx context.Context, q *message.Request) (_ message.Respo
 			return r, uncertain, errorOf(&r)
 		}
 		uncertain = uncertain || (r.Status == message.Interrupted && q.Op.Writes())
+		if fallback == bypassCache {
+			c.doubt(q, began.Sub(c.origin))
+		}
+		if r.Status == message.MustLoad {
+			if err := c.loadForWrite(ctx, q); err != nil {
+				return message.Response{}, uncertain, err
+			}
+		}
 		pause.Wait(ctx, c.ctx.Done())
+	}
+}
+
+// leave sees to an attempt for which its caller no longer waits. view is the one by which it was sent.
+func (c *Caller) leave(p *pending, view *roster.View, q *message.Request, wasUncertain bool) {
+	if q.Op.Writes() {
+		c.abandon(p, view.Peers[view.Owner(q.Shard)], q, wasUncertain)
+	} else if q.Op == message.Get {
+		c.giveUp(view, q)
 	}
 }
 
 // isFinal reports whether a response ends its call. Otherwise the caller tries again.
 func isFinal(r *message.Response) bool {
-	return r.Status != message.Moved && r.Status != message.Interrupted
+	return r.Status != message.Moved && r.Status != message.Interrupted && r.Status != message.MustLoad
 }
 
 func patienceOf(ctx context.Context) time.Duration {
@@ -298,6 +349,7 @@ type pending struct {
 	answered chan message.Response
 	timer    *time.Timer
 	reply    message.Reply
+	owner    *roster.Peer // nil for this member
 
 	holder Holder // of an attempt whose caller follows the shard, with that shard and its term
 	shard  int
@@ -308,6 +360,9 @@ func newPending() *pending {
 	p := &pending{answered: make(chan message.Response, 1)}
 	finish := func(r message.Response) { p.answered <- r }
 	p.reply = func(r message.Response) {
+		if p.owner != nil && r.Status != message.Interrupted {
+			p.owner.NoteResponse()
+		}
 		if r.Awaits && p.holder != nil {
 			p.holder.Await(p.shard, p.term, r, finish)
 		} else {
@@ -327,7 +382,7 @@ func (c *Caller) attempt(ctx context.Context, owner *roster.Peer, q *message.Req
 	if p == nil {
 		p = newPending()
 	}
-	p.holder, q.Follower = nil, 0
+	p.owner, p.holder, q.Follower = owner, nil, 0
 	if c.Holder != nil && owner != nil {
 		var follows bool
 		if q.Promised, follows = c.Holder.Standing(q.Shard); follows && !isRetry {

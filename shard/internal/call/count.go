@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/bits"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -60,6 +61,9 @@ func (c *counts) count(k kind, shard int, began time.Duration, err *error) {
 		to.other.Add(1)
 	}
 }
+
+// countInstant notes a call that has succeeded at once. Such calls may all be for one key, so it draws their stripe.
+func (c *counts) countInstant(k kind) { c.all[rand.N(stripes)][k].latency[0].Add(1) }
 
 // Stats returns the calls of each kind, in a fixed order.
 func (c *counts) Stats() []hearsay.ShardCallStats {

@@ -56,7 +56,8 @@ type outcome struct {
 }
 
 // Update applies a function to a key. An error of the function is returned as it is, once the entry that it has got is confirmed.
-func (c *Caller) Update(ctx context.Context, key string, f Change) (err error) {
+// A cache first loads a missing key, and gives it an expiry.
+func (c *Caller) Update(ctx context.Context, key string, expiry message.Expiry, f Change) (err error) {
 	if err := checkSize(key, nil); err != nil {
 		return err
 	}
@@ -70,8 +71,9 @@ func (c *Caller) Update(ctx context.Context, key string, f Change) (err error) {
 		}
 		return edit, nil
 	}
-	q := c.request(message.Get, key)
+	q := new(c.requestToGet(key, expiry))
 	defer c.count(updateCall, q.Shard, c.now(), &err)
+	defer c.near.drop(key) // its swap may still be in flight if ctx ends
 	o, uncertain, isSlow := c.tryLuck(ctx, q, checked), false, false
 	for began := time.Now(); ; o = c.lineUp(ctx, q, checked, isSlow) {
 		uncertain, isSlow = uncertain || o.uncertain, isSlow || o.wasSlow
@@ -120,6 +122,9 @@ func (c *Caller) tryLuck(ctx context.Context, get *message.Request, f Change) ou
 			return outcome{err: err}
 		}
 	}
+	if message.IsUnstored(entry.Tag) { // a write has overtaken its load
+		return outcome{err: cmp.Or(checkLoaded(entry), errConflict)}
+	}
 	if err := ctx.Err(); err != nil {
 		return outcome{err: err}
 	}
@@ -127,14 +132,19 @@ func (c *Caller) tryLuck(ctx context.Context, get *message.Request, f Change) ou
 	if edit.Action == message.Leave && !isPeeked {
 		return outcome{err: errOwn}
 	}
-	o := c.commit(ctx, get, entry.Tag, edit, 0)
+	swap := swapOf(get, entry.Tag, edit)
+	if isPeeked && !entry.Found { // only the owner knows whether it would load the key
+		swap.Flags |= c.loadFlags()
+		swap.Expiry = cmp.Or(swap.Expiry, get.Expiry)
+	}
+	o := c.commit(ctx, swap)
 	if o.err == nil {
 		o.err = errOwn
 	}
 	return o
 }
 
-// peek returns a key's entry in this member's own copy, if that has the key without concurrent values, or lacks it.
+// peek returns a key's entry in this member's own copy, if that has the key without concurrent values, or lacks it and this member cannot load it.
 func (c *Caller) peek(get *message.Request) (_ message.Entry, has bool) {
 	if c.Holder == nil {
 		return message.Entry{}, false
@@ -145,7 +155,7 @@ func (c *Caller) peek(get *message.Request) (_ message.Entry, has bool) {
 		return message.Entry{}, false
 	}
 	entry, _ := message.Resolve(get.Key, record, nil) // only Merge fails
-	return entry, true
+	return entry, entry.Found || c.Load == nil
 }
 
 // swapOf returns the request that makes an edit if the key of another request still has the versions of a tag. Without an edit, it only
@@ -162,10 +172,8 @@ func swapOf(of *message.Request, tag string, edit message.Edit) *message.Request
 	return q
 }
 
-// commit sends such a request, which also releases the lock with a token.
-func (c *Caller) commit(ctx context.Context, get *message.Request, tag string, edit message.Edit, token uint64) outcome {
-	q := swapOf(get, tag, edit)
-	q.Token = token
+// commit sends such a request, which also releases the lock that its Token names.
+func (c *Caller) commit(ctx context.Context, q *message.Request) outcome {
 	_, uncertain, err := c.try(ctx, q)
 	return outcome{err: err, uncertain: uncertain && err != nil}
 }
@@ -225,8 +233,8 @@ func (c *Caller) serveLine(s *shard, get *message.Request, u *updates) {
 
 // updateUnderLock locks the key, runs the functions of the callers in line, and tells them the outcome.
 func (c *Caller) updateUnderLock(s *shard, get *message.Request, u *updates) {
-	token := roster.RandomID()
-	entry, err := c.read(c.ctx, &message.Request{Op: message.Lock, Key: get.Key, Shard: get.Shard, Token: token})
+	lock := &message.Request{Op: message.Lock, Flags: c.loadFlags(), Key: get.Key, Shard: get.Shard, Expiry: get.Expiry, Token: roster.RandomID()}
+	entry, err := c.read(c.ctx, lock)
 	s.mu.Lock()
 	n := min(len(u.line), lockCallers)
 	callers := u.line[:n:n]
@@ -240,7 +248,9 @@ func (c *Caller) updateUnderLock(s *shard, get *message.Request, u *updates) {
 		s.mu.Lock()
 		u.line, callers = slices.Concat(callers[n:], u.line), callers[:n]
 		s.mu.Unlock()
-		o = c.commit(c.ctx, get, entry.Tag, last, token)
+		swap := swapOf(get, entry.Tag, last)
+		swap.Token = lock.Token
+		o = c.commit(c.ctx, swap)
 	}
 	for _, caller := range callers {
 		select {
@@ -275,6 +285,9 @@ func (c *Caller) runUnderLock(s *shard, u *updates, callers []*updater, entry me
 			last, entry = edit, message.Entry{Key: entry.Key, Value: string(edit.Value), Found: true, Expires: expiry.From(message.Now())}
 		case message.Remove:
 			last, entry = edit, message.Entry{Key: entry.Key}
+			if c.Roster.View().IsCache { // the next caller may need the key loaded
+				return last, i + 1
+			}
 		case message.Leave:
 		}
 	}

@@ -160,7 +160,7 @@ func (c *Caller) writeBatch(ctx context.Context, calls []message.Request) (done 
 	for i := range calls {
 		c.shards[calls[i].Shard].beginWrite(&calls[i])
 	}
-	b := c.attemptAll(ctx, message.Writes, calls)
+	b := c.attemptAll(ctx, message.Writes, calls, waitForOwner)
 	var succeeded atomic.Int64
 	var isUncertain atomic.Bool
 	note := func(q *message.Request, r *message.Response, err error) error {
@@ -179,11 +179,14 @@ func (c *Caller) writeBatch(ctx context.Context, calls []message.Request) (done 
 	settle := func(i int) error { return note(&calls[i], &b.responses[i], errorOf(&b.responses[i])) }
 	err := c.finishAll(ctx, b, settle, func(ctx context.Context, i int) error {
 		q := &calls[i]
-		r, uncertain, err := c.retry(ctx, q)
+		r, uncertain, err := c.retry(ctx, q, waitForOwner)
 		uncertain = uncertain || wasInterrupted(b.responses[i])
 		c.shards[q.Shard].end(q, &r, uncertain)
 		return note(q, &r, Uncertain(err, uncertain))
 	})
+	for i := range calls {
+		c.near.drop(calls[i].Key)
+	}
 	uncertain = isUncertain.Load() || slices.ContainsFunc(b.responses, wasInterrupted)
 	return int(succeeded.Load()), uncertain, err
 }
@@ -192,9 +195,15 @@ func wasInterrupted(r message.Response) bool { return r.Status == message.Interr
 
 // DeleteAll removes the keys that have a prefix, and returns their number.
 func (c *Caller) DeleteAll(ctx context.Context, prefix string) (int, error) {
+	defer c.near.dropAll(prefix) // the owners may have evicted some of those keys
+	wasOutnumbered := c.Roster.View().IsOutnumbered
 	w := c.NewWriter(ctx)
 	err := c.scan(ctx, prefix, "", message.Deletes, func(key string, _ replica.Record) bool {
 		return w.add(c.request(message.Delete, strings.Clone(key))) == nil
 	})
-	return w.Close(err)
+	n, err := w.Close(err)
+	if err == nil && (wasOutnumbered || c.Roster.View().IsOutnumbered) { // the silent members may have keys even if these have none
+		err = errUnconfirmed
+	}
+	return n, err
 }

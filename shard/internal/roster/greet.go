@@ -25,6 +25,8 @@ type Peer struct {
 	theirs reunion // what it has last told; guarded by the roster's mu
 	told   atomic.Pointer[place.Status]
 	wake   chan struct{} // signals that this member's status may have changed
+
+	silence silence
 }
 
 // reunion is a random number for a member's return after the sender of a greeting had doubted it, or else 0. A node drops its answers to

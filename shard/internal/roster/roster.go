@@ -40,6 +40,10 @@ type View struct {
 	Rival *place.Status
 	// Access follows from the statuses of the other members.
 	Access sharding.Access
+	// IsCache is set unless some holder has opened the map as a store.
+	IsCache bool
+	// IsOutnumbered is set in a cache while at least half of its holders are silent, and not proven to have crashed.
+	IsOutnumbered bool
 }
 
 // Roster is one run's list of the members. It is safe for concurrent use.
@@ -301,6 +305,8 @@ func (r *Roster) refresh() {
 	}
 	v.Statuses[r.self.Run] = r.self
 	v.Self, v.Peers, v.MayHaveHadKeys = r.self, maps.Clone(r.peers), r.formerKeys
+	v.IsCache = v.isCache(r.holds)
+	v.IsOutnumbered = v.IsCache && r.isOutnumbered(v)
 
 	members := place.Members{Statuses: v.Statuses, Missing: len(v.Absent), Overdue: r.overdue()}
 	if havePeersChanged || !v.IsFor(members) {
