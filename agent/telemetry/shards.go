@@ -27,6 +27,8 @@ var (
 	shardHits         = desc("shard_hits_total", "Reads that have found their key at this node, its owner.", "map")
 	shardMisses       = desc("shard_misses_total", "Reads that have not found their key at this node, its owner. They include those that load it.", "map")
 	shardConflicts    = desc("shard_conflicts_total", "Updates and conditional writes that this node has turned away, because another write of their key came first.", "map")
+	shardLoads        = desc("shard_loads_total", "Loads of a key from the source of a cache that this node has run.", "map")
+	shardBypasses     = desc("shard_bypasses_total", "Loads of this node that have bypassed the cache, because it could not answer or could not store the value.", "map")
 )
 
 func (p page) addShards(maps []hearsay.ShardStats) {
@@ -38,6 +40,8 @@ func (p page) addShards(maps []hearsay.ShardStats) {
 			}
 			p.addDurations(shardLatency, &c.Latency, s.Name, c.Call)
 		}
+		p.add(shardLoads, float64(s.Loads), s.Name)
+		p.add(shardBypasses, float64(s.Bypasses), s.Name)
 		if isHeld := s.MaxBytes > 0; isHeld {
 			p.addShare(s)
 		}

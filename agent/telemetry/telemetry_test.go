@@ -45,10 +45,11 @@ func numbers() hearsay.Stats {
 	s.Shards = []hearsay.ShardStats{{
 		Name: "carts", Keys: 971, Bytes: 972, MaxBytes: 973, Moving: 974, Unavailable: 975, Lost: 976, Merges: 977,
 		InOneZone: 978, DiskBytes: 979, Evictions: 980, Awaited: []string{"a", "b"}, DiskProblem: "full", Problems: []string{"map-full"},
-		Served: 981, Hits: 982, Misses: 983, Conflicts: 984,
+		Served: 981, Hits: 982, Misses: 983, Conflicts: 984, Loads: 990, Bypasses: 991,
 	}, {
 		Name:  "connected",
 		Calls: []hearsay.ShardCallStats{{Call: "get", Succeeded: 985, Unavailable: 986, Full: 987, TimedOut: 988, Other: 989}},
+		Loads: 992, Bypasses: 993,
 	}}
 	s.Shards[1].Calls[0].Latency.Add(time.Millisecond, 985)
 	s.Shared = hearsay.SharedStats{Keys: 501, Bytes: 502, Divergences: 503, Missing: 504, Unspread: 505, InStep: 4500 * time.Millisecond}

@@ -21,6 +21,10 @@ type MapStatus struct {
 	Bytes          int64   `json:"bytes"`         // the memory for all copies
 	CallsPerSecond float64 `json:"calls_per_second"`
 
+	// Loads and Bypasses are the sums of those of the members. Programs that are only connected to the map do not report theirs.
+	Loads    uint64 `json:"loads"`
+	Bypasses uint64 `json:"bypasses"`
+
 	Shards      int `json:"shards"`
 	Moving      int `json:"moving"`      // shards that are on their way to their members
 	Unavailable int `json:"unavailable"` // shards of which no running member has a complete copy
@@ -51,6 +55,11 @@ type MapMember struct {
 	CallsPerSecond float64 `json:"calls_per_second"` // that it has served in the last few seconds
 	Owned          int     `json:"owned"`            // shards
 	Moving         int     `json:"moving"`           // shards that it waits for, or still has to hand over
+
+	// Loads counts the keys that the member has fetched from the source of a cache since it opened the map. Bypasses counts those among
+	// them that have bypassed the cache, because it could not answer or could not store the value.
+	Loads    uint64 `json:"loads"`
+	Bypasses uint64 `json:"bypasses"`
 }
 
 // MapProblem is a fault that members of a map have at this moment. Unlike an [AgentProblem], it need not have lasted.

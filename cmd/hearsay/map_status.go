@@ -223,6 +223,9 @@ func mapFigures(m *api.MapStatus) string {
 		copies = fmt.Sprintf("%d of %d", m.FewestCopies, m.Copies)
 	}
 	text := fmt.Sprintf("; %s, copies: %s, calls/s: %.0f", keys, copies, m.CallsPerSecond)
+	if m.Loads > 0 {
+		text += fmt.Sprintf(", loads: %d (%d bypassed the cache)", m.Loads, m.Bypasses)
+	}
 	if m.Lost > 0 {
 		text += fmt.Sprintf("; writes were lost in %d of %d shards", m.Lost, m.Shards)
 	}

@@ -33,3 +33,11 @@ map-full (critical): on a, it is full
 		t.Errorf("printed:\n%s", &out)
 	}
 }
+
+func TestTheStatusOfACacheHasItsLoads(t *testing.T) {
+	m := api.MapStatus{Cache: true, Shards: 256, Keys: 500, Copies: 1, CallsPerSecond: 900, Loads: 620, Bypasses: 120}
+	const want = "; a cache of 500 keys, copies: 1, calls/s: 900, loads: 620 (120 bypassed the cache)"
+	if got := mapFigures(&m); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -507,3 +507,23 @@ func TestAMapNearItsLimitIsFullForFiveMinutesAfterARefusal(t *testing.T) {
 		}
 	})
 }
+
+func TestACacheReportsItsLoads(t *testing.T) {
+	load := func(_ context.Context, key string) (string, bool, error) {
+		if key == "large" {
+			return strings.Repeat("v", shard.ValueMax+1), true, nil
+		}
+		return "v", true, nil
+	}
+	withCluster(t, 1, false, shard.Options[string]{Cache: true, Load: load}, func(t *testing.T, c *cluster) {
+		for _, key := range []string{"a", "b", "a", "large"} {
+			if _, _, err := c.at(viewers).Get(t.Context(), key); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s := c.status()
+		if m := s.Members[0]; s.Loads != 3 || s.Bypasses != 1 || m.Loads != 3 || m.Bypasses != 1 {
+			t.Errorf("got %+v, want 3 loads, of which 1 has bypassed the cache", s)
+		}
+	})
+}

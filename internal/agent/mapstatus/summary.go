@@ -103,6 +103,8 @@ func add(out *api.MapStatus, s *sharding.Status) {
 	out.Keys += s.OwnedKeys
 	out.Bytes += s.Bytes
 	out.Lost += s.LostLately
+	out.Loads += s.Loads
+	out.Bypasses += s.Bypasses
 	out.CallsPerSecond += math.Round(s.CallsPerSecond)
 	if s.FewestCopies > 0 {
 		out.FewestCopies = min(cmp.Or(out.FewestCopies, s.FewestCopies), s.FewestCopies)
@@ -126,6 +128,7 @@ func rowOf(h *holder) api.MapMember {
 		m.Reported, m.Full, m.Keys, m.Owned = true, s.Full, s.Keys, s.Owned
 		m.Bytes, m.MaxBytes, m.DiskBytes = s.Bytes, s.MaxBytes, s.DiskBytes
 		m.CallsPerSecond = math.Round(s.CallsPerSecond)
+		m.Loads, m.Bypasses = s.Loads, s.Bypasses
 	case h.State == member.Dead:
 		m.State = "dead"
 	case !h.Live():
