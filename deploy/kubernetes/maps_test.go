@@ -7,9 +7,9 @@ import (
 
 func TestMapsBecomeASettingAndLengthenTheStop(t *testing.T) {
 	text, err := helm(t, "template", "hearsay", "hearsay",
-		`--set-json=maps=["carts",{"name":"pages","cache":true,"copies":1,"ttl":"5m","maxBytes":268435456}]`)
+		`--set-json=maps=["carts",{"name":"pages","cache":true,"copies":1,"ttl":"5m","maxBytes":268435456,"nearTTL":"1s"}]`)
 	must(t, err)
-	for _, want := range []string{`HEARSAY_MAPS, value: "carts,pages:cache:copies=1:max-bytes=268435456:ttl=5m"`, "terminationGracePeriodSeconds: 55"} {
+	for _, want := range []string{`HEARSAY_MAPS, value: "carts,pages:cache:copies=1:max-bytes=268435456:near-ttl=1s:ttl=5m"`, "terminationGracePeriodSeconds: 55"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%s is missing:\n%s", want, text)
 		}

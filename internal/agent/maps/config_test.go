@@ -10,12 +10,12 @@ import (
 
 func TestTheSettingIsReadOrExplained(t *testing.T) {
 	for text, want := range map[string]string{
-		"carts": "[{carts 0 0s 0 false}] <nil>",
-		"p:cache:copies=1:ttl=5m:max-bytes=256MiB": "[{p 1 5m0s 268435456 true}] <nil>",
-		"a:max-bytes=1.5Gi b:max-bytes=2MB":        "[{a 0 0s 1610612736 false} {b 0 0s 2000000 false}] <nil>",
-		"a:max-bytes=4096:cache=false":             "[{a 0 0s 4096 false}] <nil>",
+		"carts": "[{carts 0 0s 0 false 0s}] <nil>",
+		"p:cache:copies=1:ttl=5m:max-bytes=256MiB": "[{p 1 5m0s 268435456 true 0s}] <nil>",
+		"a:max-bytes=1.5Gi b:max-bytes=2MB":        "[{a 0 0s 1610612736 false 0s} {b 0 0s 2000000 false 0s}] <nil>",
+		"a:max-bytes=4096:cache=false":             "[{a 0 0s 4096 false 0s}] <nil>",
 
-		"a:ttl=7d b:max-bytes=4096 c:ttl=1h d": "[{a 0 168h0m0s 0 false} {b 0 0s 4096 false} {c 0 1h0m0s 0 false} {d 0 0s 0 false}] <nil>",
+		"a:ttl=7d b:max-bytes=4096 c:ttl=1h d": "[{a 0 168h0m0s 0 false 0s} {b 0 0s 4096 false 0s} {c 0 1h0m0s 0 false 0s} {d 0 0s 0 false 0s}] <nil>",
 		"GiB a:max-bytes=2MB 2027":             "] <nil>",
 
 		"a:max-bytes=2 GiB":       `"GiB" follows as another map`,
@@ -25,6 +25,12 @@ func TestTheSettingIsReadOrExplained(t *testing.T) {
 		"a:max-bytes=1 000 000":   "follows as another map",
 		"a:ttl=1h 30m":            "follows as another map",
 		"a:ttl=7 days":            "follows as another map",
+
+		"p:cache:near-ttl=1.5s":   "[{p 0 0s 0 true 1.5s}] <nil>",
+		"a:near-ttl=1s":           "NearTTL needs Cache",
+		"a:cache:near-ttl=1":      "want a duration",
+		"a:cache:near-ttl=-1s":    "is negative",
+		"a:cache:near-ttl=1m 30s": "follows as another map",
 
 		"a a:cache":         "named twice",
 		"a/b":               "want a name",

@@ -3,13 +3,13 @@
 {{- $all := list }}
 {{- range $map := .Values.maps | default list }}
   {{- if not (kindIs "map" $map) }}{{ $map = dict "name" $map }}{{ end }}
-  {{- with omit $map "name" "copies" "ttl" "maxBytes" "cache" }}
-    {{- fail (printf "maps: %s is not one of name, copies, ttl, maxBytes and cache" (keys . | sortAlpha | first)) }}
+  {{- with omit $map "name" "copies" "ttl" "maxBytes" "cache" "nearTTL" }}
+    {{- fail (printf "maps: %s is not one of name, copies, ttl, maxBytes, cache and nearTTL" (keys . | sortAlpha | first)) }}
   {{- end }}
   {{- $text := include "hearsay.text" $map.name }}
   {{- if not $text }}{{ fail "maps: each map needs a name" }}{{ end }}
   {{- if include "hearsay.isOn" $map.cache }}{{ $text = printf "%s:cache" $text }}{{ end }}
-  {{- range $option, $value := dict "copies" $map.copies "ttl" $map.ttl "max-bytes" $map.maxBytes }}
+  {{- range $option, $value := dict "copies" $map.copies "ttl" $map.ttl "max-bytes" $map.maxBytes "near-ttl" $map.nearTTL }}
     {{- with include "hearsay.text" $value }}{{ $text = printf "%s:%s=%s" $text $option . }}{{ end }}
   {{- end }}
   {{- $all = append $all $text }}
