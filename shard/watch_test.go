@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -482,5 +483,72 @@ func TestWatchOwnHasEachKeyAtItsOwner(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.expectError(shard.ErrClosed, true)
+	})
+}
+
+func TestWatchAllWorksAcrossABrokenLink(t *testing.T) {
+	testsize.Medium(t)
+	withFleet(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		f.fill(20, "v")
+		r := track(t, f.at(0).WatchAll, "")
+		r.expectAll(f.at(2), "")
+		f.CutLink(0, 1) // the two then use requests through the third member
+		for k := range 10 {
+			f.remove(2, fmt.Sprint(10+k))
+		}
+		time.Sleep(2 * time.Minute)
+		r.expectAll(f.at(2), "")
+		together([]int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, func(k int) { f.put(1, fmt.Sprint(k), strings.Repeat("w", 250_000)) })
+		time.Sleep(10 * time.Second)
+		r.expectAll(f.at(2), "")
+	})
+}
+
+func TestWatchAllGoesOnBehindValuesThatDoNotMerge(t *testing.T) {
+	testsize.Medium(t)
+	opts := shard.Options[string]{Merge: func(_, _ string) string { panic("no merge") }}
+	withFleet(t, 2, opts, func(t *testing.T, f *fleet) {
+		f.Partition([]int{0}, []int{1})
+		time.Sleep(time.Minute)
+		f.put(0, "a", "left")
+		f.put(1, "a", "right")
+		f.put(1, "b", "v")
+		f.Heal()
+		f.settle()
+		r := track(t, f.at(0).WatchAll, "")
+		if changes := r.expectError(typed.ErrDecode, false); !slices.Equal(changes, []string{"written b v", "current"}) {
+			t.Errorf("the watch yields %q", changes)
+		}
+		f.put(1, "a", "whole")
+		r.expect("written a whole")
+	})
+}
+
+// counted is a context that counts how often anybody has begun to wait for it.
+type counted struct {
+	context.Context
+	waits *atomic.Int64
+}
+
+func (c counted) Done() <-chan struct{} {
+	c.waits.Add(1)
+	return c.Context.Done()
+}
+
+func TestNewWatcherWakesNoOther(t *testing.T) {
+	withFleet(t, 2, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		f.put(0, "k", "v")
+		ctx := counted{t.Context(), new(atomic.Int64)}
+		go f.at(0).Watch(ctx, "k")(func(shard.Entry[string], error) bool { return true })
+		go f.at(0).WatchAll(ctx, "k")(func(shard.Change[string], error) bool { return true })
+		time.Sleep(time.Second)
+		before := ctx.waits.Load()
+		for range f.at(0).Watch(t.Context(), "k") {
+			break
+		}
+		track(t, f.at(0).WatchAll, "k").expect("written k v", "current")
+		if wakes := ctx.waits.Load() - before; wakes > 0 {
+			t.Errorf("the other watchers have woken %d times", wakes)
+		}
 	})
 }

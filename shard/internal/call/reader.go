@@ -237,14 +237,16 @@ func (r *reader) deliver(ctx context.Context, batch []*listed) {
 	}
 }
 
-// followedShards returns the shards of some keys, without those that may be unavailable.
+// followedShards returns the shards of those of some keys that are present, without those that may be unavailable.
 func (r *reader) followedShards(keys []*listed) (shards []int) {
 	isNeeded := make([]bool, len(r.sources))
-	for _, k := range keys {
-		isNeeded[k.shard] = true
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	for _, k := range keys {
+		if k.kind == Written {
+			isNeeded[k.shard] = true
+		}
+	}
 	for shard, src := range r.sources {
 		if isNeeded[shard] && src.isFollowed {
 			shards = append(shards, shard)

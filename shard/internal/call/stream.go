@@ -17,8 +17,8 @@ import (
 )
 
 // pollPause is how long a stream waits after it has got changes. A single change is not delayed by it, and frequent ones share a poll,
-// which costs about as much as twenty changes.
-const pollPause = 2 * time.Millisecond
+// which costs far more than one change in it.
+const pollPause = 5 * time.Millisecond
 
 var errNoAnswer = errors.New("the owner does not answer")
 
@@ -202,10 +202,18 @@ func (s *stream) poll(q *message.Request) (message.Digest, error) {
 
 // apply notes what a poll has brought. wanted is the last reader that had come when its round began.
 func (s *stream) apply(digest message.Digest, wanted uint64) error {
-	var values []*value
+	type change struct {
+		shard int
+		*value
+	}
+	changes := make([]change, 0, len(digest.Shards))
 	in := field.Reader[string]{Rest: digest.Items}
 	for in.More() {
-		values = append(values, s.caller.valueOf(in.Text(), replica.Record(in.Text())))
+		shard, key, record := in.Index(), in.Text(), replica.Record(in.Text())
+		if shard >= len(s.sources) {
+			in.Fail()
+		}
+		changes = append(changes, change{shard, s.caller.valueOf(key, record)})
 	}
 	if in.Err != nil {
 		return fmt.Errorf("read changes: %w", in.Err)
@@ -225,14 +233,13 @@ func (s *stream) apply(digest message.Digest, wanted uint64) error {
 	}
 	s.trim()
 	last := s.list.last
-	for _, v := range values {
-		shard := place.ShardOf(v.Key, len(s.sources))
+	for _, c := range changes {
 		switch {
-		case s.sources[shard].stream != s:
-		case v.Found:
-			s.list.write(shard, v)
+		case s.sources[c.shard].stream != s:
+		case c.Found:
+			s.list.write(c.shard, c.value)
 		default:
-			s.list.remove(s.list.byKey[v.Key], Removed)
+			s.list.remove(s.list.byKey[c.Key], Removed)
 		}
 	}
 	if s.list.last > last {

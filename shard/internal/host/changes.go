@@ -1,9 +1,9 @@
 package host
 
 import (
-	"strings"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/shard/internal/field"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
@@ -90,21 +90,23 @@ func (h *Host) reportKeys(n news) (_ message.Response, reported int) {
 	if shards == nil {
 		return message.Response{Status: message.Moved}, 0
 	}
-	var items strings.Builder
+	var items []byte
 	now := message.Now()
 	for _, k := range n.keys {
 		item, _ := h.asListed(q, shards.servers[places[k.shard]-1].itemOf(k.key), now) // with Apart, it does not fail
-		if reported > 0 && items.Len()+len(item) > pageMax {
+		if reported > 0 && len(items)+len(item) > pageMax {
 			break
 		}
 		if item == "" {
 			item = replica.ItemOf(k.key, "")
 		}
-		items.Grow(len(item)) // it doubles the capacity, where a write would add only a quarter
-		items.WriteString(string(item))
+		if items == nil { // the items of a prefix tend to have similar sizes
+			items = make([]byte, 0, min(len(n.keys)*(len(item)+8), pageMax))
+		}
+		items = append(field.AppendNumbers(items, uint64(k.shard)), item...)
 		reported++
 	}
-	digest.Items, digest.HasMore = items.String(), n.hasMore || reported < len(n.keys)
+	digest.Items, digest.HasMore = string(items), n.hasMore || reported < len(n.keys)
 	r := message.Response{Value: digest.Encode()}
 	if len(r.Value) > message.AnswerMax {
 		return message.Response{Status: message.TooLarge}, 0

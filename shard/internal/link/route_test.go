@@ -15,6 +15,7 @@ import (
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 )
 
@@ -198,4 +199,18 @@ func TestSessionThatAnswersNothingPutsTheRouteInDoubt(t *testing.T) {
 			t.Error("an unanswered batch has raised no doubt")
 		}
 	})
+}
+
+func TestOnlyAPollThatMayNotWaitPutsTheRouteInDoubt(t *testing.T) {
+	for poll, want := range map[message.Poll]int{message.PollWait: 0, message.PollNow: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			p, far := withSession(t, newCounting(0))
+			go io.Copy(io.Discard, far) //nolint:errcheck // it ends with the session
+			p.Call(&message.Request{Op: message.Changes, Token: uint64(poll)}, true, func(message.Response) {})
+			synctest.Sleep(pingAfter)
+			if len(p.doubts) != want {
+				t.Errorf("poll %d has raised %d doubts", poll, len(p.doubts))
+			}
+		})
+	}
 }

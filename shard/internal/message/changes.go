@@ -47,7 +47,7 @@ type Digest struct {
 	Resets []Reset
 	// Shards are those to which the Dots of the response belong.
 	Shards []int
-	// Items has the present item of each key that has changed. That of a removed key has no record.
+	// Items has the present item of each key that has changed, behind the number of its shard. That of a removed key has no record.
 	Items string
 	// HasMore is set if the digest lacks changes that were due. The next digests then have them.
 	HasMore bool
