@@ -193,7 +193,7 @@ func (s *stream) poll(q *message.Request) (message.Digest, error) {
 	if err != nil {
 		return message.Digest{}, err
 	}
-	digest, err := message.ReadDigest(r.Value, len(s.sources))
+	digest, err := message.ReadDigest(&r, len(s.sources))
 	if err != nil {
 		return digest, err
 	}

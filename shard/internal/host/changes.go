@@ -1,6 +1,8 @@
 package host
 
 import (
+	"encoding/binary"
+	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
@@ -61,7 +63,7 @@ func (h *Host) poll(sub *subscription, mayWait bool) message.Response {
 			return r
 		case len(n.resets) > 0, !mayWait:
 			digest := message.Digest{Resets: n.resets, HasMore: n.hasMore}
-			return message.Response{Value: digest.Encode()}
+			return digest.Response()
 		}
 		select {
 		case <-sub.wake:
@@ -76,8 +78,9 @@ func (h *Host) poll(sub *subscription, mayWait bool) message.Response {
 
 // reportKeys reads as many changed keys as fit into a page, and returns the response once what it has read is committed.
 func (h *Host) reportKeys(n news) (_ message.Response, reported int) {
-	q := &message.Request{Op: message.Changes, Flags: message.Apart}
-	var digest message.Digest
+	most := min(len(n.keys), len(h.shards))
+	q := &message.Request{Op: message.Changes, Flags: message.Apart, Targets: make([]message.Target, 0, most)}
+	digest := message.Digest{Shards: make([]int, 0, most)}
 	places := make([]uint16, len(h.shards)) // of each shard among the targets, from 1
 	for _, k := range n.keys {
 		if places[k.shard] == 0 {
@@ -90,33 +93,35 @@ func (h *Host) reportKeys(n news) (_ message.Response, reported int) {
 	if shards == nil {
 		return message.Response{Status: message.Moved}, 0
 	}
-	var items []byte
+	var items strings.Builder
 	now := message.Now()
 	for _, k := range n.keys {
 		item, _ := h.asListed(q, shards.servers[places[k.shard]-1].itemOf(k.key), now) // with Apart, it does not fail
-		if reported > 0 && len(items)+len(item) > pageMax {
+		if reported > 0 && items.Len()+len(item) > pageMax {
 			break
 		}
 		if item == "" {
 			item = replica.ItemOf(k.key, "")
 		}
-		if items == nil { // the items of a prefix tend to have similar sizes
-			items = make([]byte, 0, min(len(n.keys)*(len(item)+8), pageMax))
+		if reported == 0 { // the items of a prefix tend to have similar sizes
+			items.Grow(min(len(n.keys)*(len(item)+8), pageMax))
 		}
-		items = append(field.AppendNumbers(items, uint64(k.shard)), item...)
+		var shard [binary.MaxVarintLen64]byte
+		items.Write(field.AppendNumbers(shard[:0], uint64(k.shard)))
+		items.WriteString(string(item))
 		reported++
 	}
-	digest.Items, digest.HasMore = string(items), n.hasMore || reported < len(n.keys)
-	r := message.Response{Value: digest.Encode()}
-	if len(r.Value) > message.AnswerMax {
+	digest.Items, digest.HasMore = items.String(), n.hasMore || reported < len(n.keys)
+	r := digest.Response()
+	if len(r.Version)+len(r.Value) > message.AnswerMax {
 		return message.Response{Status: message.TooLarge}, 0
 	}
 	return shards.respond(r), reported
 }
 
-// itemOf returns the item of a key, which has no record if the key is missing. It takes the shard's lock.
+// itemOf returns the item of a key, or "" if that is missing. It takes the shard's lock.
 func (v *server) itemOf(key string) replica.Item {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return replica.ItemOf(key, v.Copy().Get(key))
+	return v.Copy().Item(key)
 }

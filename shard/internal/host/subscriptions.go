@@ -97,6 +97,8 @@ func (all *subscriptions) collect(sub *subscription, k changedKey) {
 	}
 	if sub.changed == nil {
 		sub.changed = map[string]int{}
+	}
+	if len(sub.changed) == 0 {
 		pace.Wake(sub.wake)
 	}
 	sub.changed[strings.Clone(k.key)] = k.shard // the key shares its memory with the value
@@ -265,7 +267,12 @@ func (all *subscriptions) next(sub *subscription) news {
 		for key, shard := range sub.changed {
 			sub.round = append(sub.round, changedKey{key, shard})
 		}
-		sub.changed = nil
+		isBusy := 0 < len(sub.changed) && len(sub.changed) <= keysAtOnce
+		if isBusy { // the next round will need about as much room
+			clear(sub.changed)
+		} else {
+			sub.changed = nil
+		}
 	}
 	n.keys = sub.round[:min(len(sub.round), keysAtOnce)]
 	n.hasMore = len(sub.round) > keysAtOnce

@@ -42,7 +42,7 @@ type Reset struct {
 	Awaits  string // the members for which a withheld shard waits
 }
 
-// Digest is the Value of the response to a poll.
+// Digest is the content of the response to a poll.
 type Digest struct {
 	Resets []Reset
 	// Shards are those to which the Dots of the response belong.
@@ -53,22 +53,22 @@ type Digest struct {
 	HasMore bool
 }
 
-// Encode returns the digest as the Value of a response.
-func (r *Digest) Encode() string {
-	b := field.AppendNumbers(nil, bit(r.HasMore), uint64(len(r.Resets)))
-	for _, reset := range r.Resets {
+// Response returns the response with a digest. Its Value has the items, which are thus not copied, and its Version has the rest.
+func (d *Digest) Response() Response {
+	b := field.AppendNumbers(nil, bit(d.HasMore), uint64(len(d.Resets)))
+	for _, reset := range d.Resets {
 		b = field.AppendText(field.AppendNumbers(b, uint64(reset.Shard), uint64(reset.Service)), reset.Awaits)
 	}
-	b = field.AppendNumbers(b, uint64(len(r.Shards)))
-	for _, shard := range r.Shards {
+	b = field.AppendNumbers(b, uint64(len(d.Shards)))
+	for _, shard := range d.Shards {
 		b = field.AppendNumbers(b, uint64(shard))
 	}
-	return string(b) + r.Items
+	return Response{Version: string(b), Value: d.Items}
 }
 
-// ReadDigest decodes a digest of a map with some number of shards.
-func ReadDigest(encoded string, shards int) (Digest, error) {
-	in := field.Reader[string]{Rest: encoded}
+// ReadDigest decodes the digest in a response, for a map with some number of shards.
+func ReadDigest(response *Response, shards int) (Digest, error) {
+	in := field.Reader[string]{Rest: response.Version}
 	readShard := func() int {
 		shard := in.Index()
 		if shard >= shards {
@@ -76,13 +76,13 @@ func ReadDigest(encoded string, shards int) (Digest, error) {
 		}
 		return shard
 	}
-	r := Digest{HasMore: in.Number() != 0}
+	d := Digest{HasMore: in.Number() != 0}
 	for n := in.Number(); n > 0 && in.Err == nil; n-- {
-		r.Resets = append(r.Resets, Reset{Shard: readShard(), Service: Service(in.Number()), Awaits: in.Text()})
+		d.Resets = append(d.Resets, Reset{Shard: readShard(), Service: Service(in.Number()), Awaits: in.Text()})
 	}
 	for n := in.Number(); n > 0 && in.Err == nil; n-- {
-		r.Shards = append(r.Shards, readShard())
+		d.Shards = append(d.Shards, readShard())
 	}
-	r.Items = in.Rest
-	return r, in.Err
+	d.Items = response.Value
+	return d, in.Err
 }

@@ -113,6 +113,15 @@ func (r *Replica) Get(key string) Record {
 	return r.table.cells.record(r.table.order.cell(at))
 }
 
+// Item returns the item of a key, or "" if that is missing.
+func (r *Replica) Item(key string) Item {
+	at, found := r.table.find(key)
+	if !found {
+		return ""
+	}
+	return r.table.cells.item(r.table.order.cell(at))
+}
+
 // Seek returns the first key that is not before a given one, in the order of their bytes.
 func (r *Replica) Seek(from string) (key string, found bool) {
 	return r.table.keyFrom(r.table.search(from))
