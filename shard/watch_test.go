@@ -21,8 +21,9 @@ import (
 
 // tracker applies the changes of a watch to a Go map.
 type tracker struct {
-	t    *testing.T
-	stop context.CancelFunc
+	t     *testing.T
+	stop  context.CancelFunc
+	waits atomic.Int64 // see [counted]
 
 	mu      sync.Mutex
 	entries map[string]shard.Entry[string]
@@ -36,7 +37,7 @@ func track(t *testing.T, watch func(context.Context, string) iter.Seq2[shard.Cha
 	ctx, stop := context.WithCancel(t.Context())
 	r := &tracker{t: t, stop: stop, entries: map[string]shard.Entry[string]{}}
 	go func() {
-		for change, err := range watch(ctx, prefix) {
+		for change, err := range watch(counted{ctx, &r.waits}, prefix) {
 			if resumed := r.apply(change, err); resumed != nil {
 				select {
 				case <-resumed:
@@ -293,6 +294,11 @@ func TestWatchAllReportsEachOutageOnceAndRemovesNothing(t *testing.T) {
 			if changes := late.expectError(shard.ErrUnavailable, false); len(changes) == 0 || slices.Contains(changes, "current") {
 				t.Fatalf("a watch that begins during the outage yields %q", changes)
 			}
+			waits := late.waits.Load()
+			time.Sleep(10 * time.Second)
+			if wakes := late.waits.Load() - waits; wakes > 0 {
+				t.Errorf("without any change, the late watch has woken %d times", wakes)
+			}
 			f.Start(homes[0])
 			f.Start(homes[1])
 			f.settle()
@@ -395,6 +401,25 @@ func TestKeysThatAreGoneCountOnlyForTheReadersThatHadThem(t *testing.T) {
 		replaceAll("d")
 		resume()
 		slow.expectError(shard.ErrFull, true)
+	})
+}
+
+func TestWatchThatDoesNotFitEndsNoOther(t *testing.T) {
+	withFleet(t, 1, shard.Options[string]{MaxBytes: 8 << 20}, func(t *testing.T, f *fleet) {
+		f.putLongKeys("big", 1500)
+		f.putLongKeys("small", 3)
+		slow := track(t, f.at(0).WatchAll, "small")
+		slow.expectAll(f.at(0), "small")
+		resume := slow.pause()
+		f.put(0, "small", "v")
+		slow.expect("written small v")
+		if _, err := f.at(0).DeleteAll(t.Context(), "small0"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		track(t, f.at(0).WatchAll, "big").expectError(shard.ErrFull, true)
+		resume()
+		slow.expectAll(f.at(0), "small")
 	})
 }
 

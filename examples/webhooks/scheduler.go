@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -15,10 +16,12 @@ type Job struct {
 	URL, Body string
 	Due       time.Time // of the next attempt
 	Attempts  int
-	Done      bool
 }
 
 const (
+	// A watch keeps its keys in memory, so the many IDs of finished jobs have a prefix that nobody watches.
+	openPrefix, donePrefix = "open/", "done/"
+
 	attemptTimeout = 10 * time.Second // after which another attempt may begin
 	attemptsAtOnce = 32               // at each member
 	keepDone       = 24 * time.Hour   // for which a repeated submission is recognized
@@ -33,16 +36,13 @@ type Scheduler struct {
 
 // NewScheduler makes a node take its share of the jobs.
 func NewScheduler(ctx context.Context, node *hearsay.Node, send func(context.Context, string, Job) error) (*Scheduler, error) {
-	jobs, err := shard.Open(ctx, node, "webhooks", shard.Options[Job]{Merge: func(earlier, later Job) Job {
-		later.Done = later.Done || earlier.Done
-		return later
-	}})
+	jobs, err := shard.Open(ctx, node, "webhooks", shard.Options[Job]{Merge: shard.Later[Job]})
 	return &Scheduler{jobs, send, make(chan struct{}, attemptsAtOnce)}, err
 }
 
-// Submit stores a job, unless one with its ID exists.
+// Submit stores a job. It has no effect if a job with that ID is open or has recently been delivered.
 func (s *Scheduler) Submit(ctx context.Context, id string, job Job) error {
-	_, err := s.jobs.PutIf(ctx, id, job, "")
+	_, err := s.jobs.PutIf(ctx, openPrefix+id, job, "")
 	if errors.Is(err, shard.ErrChanged) {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // timers that fire later do nothing
 	timers := map[string]*time.Timer{}
-	for change, err := range s.jobs.WatchOwn(ctx, "") {
+	for change, err := range s.jobs.WatchOwn(ctx, openPrefix) {
 		if errors.Is(err, shard.ErrClosed) || errors.Is(err, shard.ErrFull) {
 			return err
 		}
@@ -63,11 +63,11 @@ func (s *Scheduler) Run(ctx context.Context) error {
 			continue
 		}
 		e := change.Entry
-		if timer := timers[e.Key]; timer != nil && change.Kind != shard.Current {
+		if timer := timers[e.Key]; timer != nil {
 			timer.Stop()
 			delete(timers, e.Key)
 		}
-		if change.Kind == shard.Written && !e.Value.Done {
+		if change.Kind == shard.Written {
 			timers[e.Key] = time.AfterFunc(time.Until(e.Value.Due), func() { s.attempt(ctx, e) })
 		}
 	}
@@ -89,13 +89,24 @@ func (s *Scheduler) attempt(ctx context.Context, e shard.Entry[Job]) {
 		time.AfterFunc(attemptTimeout, func() { s.attempt(ctx, e) })
 		return
 	}
-	sending, cancel := context.WithTimeout(ctx, attemptTimeout)
-	defer cancel()
-	err = s.send(sending, e.Key, job)
-	if err == nil {
-		err = s.jobs.On(shard.Terms{TTL: keepDone}).Put(ctx, e.Key, Job{Attempts: job.Attempts, Done: true})
-	}
-	if err != nil {
+	if err := s.deliver(ctx, strings.TrimPrefix(e.Key, openPrefix), job); err != nil {
 		slog.Warn("job will be retried", "job", e.Key, "err", err)
 	}
+}
+
+// deliver sends a job unless its ID is known to be done, and then closes it.
+func (s *Scheduler) deliver(ctx context.Context, id string, job Job) error {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	_, isDone, err := s.jobs.Get(ctx, donePrefix+id)
+	if err == nil && !isDone {
+		err = s.send(ctx, id, job)
+	}
+	if err == nil {
+		err = s.jobs.On(shard.Terms{TTL: keepDone}).Put(ctx, donePrefix+id, Job{})
+	}
+	if err != nil {
+		return err
+	}
+	return s.jobs.Delete(ctx, openPrefix+id)
 }

@@ -101,6 +101,9 @@ func TestJobIsSentWhenDueAndRetriedUntilAccepted(t *testing.T) {
 		c.expect("easy", 5*time.Second)
 		c.expect("hard", 0, 11*time.Second, 23*time.Second)
 		c.expect("bad")
+		for e, err := range c.schedulers[0].jobs.All(t.Context(), openPrefix) {
+			t.Errorf("%s is still open: %v", e.Key, err)
+		}
 	})
 }
 

@@ -14,19 +14,33 @@ import (
 //
 // A value stays only until all readers have got it, and a key that is gone only until all have been told.
 type keyList struct {
-	byKey   map[string]*listed
+	byShard []map[string]*listed // so that the move of one shard costs only its own keys
 	present chain
 	gone    chain
 	// valued is the first present key that has its value, or nil. All later ones have theirs.
 	valued *listed
 	last   uint64 // the number of the last change
 
-	keyBytes, valueBytes int64
-	total                *listSizes
+	listSizes
+	total *listSizes // of all lists of the member
 }
 
-// listSizes has the sums over the lists of a member.
-type listSizes struct{ keyBytes, valueBytes int64 }
+// listSizes is the memory that lists take.
+type listSizes struct {
+	keyBytes   int64
+	goneBytes  int64 // the part of keyBytes for the keys that are gone
+	valueBytes int64
+}
+
+func (s *listSizes) add(growth listSizes) {
+	s.keyBytes += growth.keyBytes
+	s.goneBytes += growth.goneBytes
+	s.valueBytes += growth.valueBytes
+}
+
+func newKeyList(shards int, total *listSizes) keyList {
+	return keyList{byShard: make([]map[string]*listed, shards), total: total}
+}
 
 // listed is a key of a list.
 type listed struct {
@@ -88,21 +102,28 @@ func (c *chain) remove(k *listed) {
 	k.prev, k.next = nil, nil
 }
 
-func (l *keyList) grow(keyBytes, valueBytes int64) {
-	l.keyBytes += keyBytes
-	l.valueBytes += valueBytes
-	l.total.keyBytes += keyBytes
-	l.total.valueBytes += valueBytes
+func (l *keyList) grow(growth listSizes) {
+	l.add(growth)
+	l.total.add(growth)
+}
+
+// free empties the list, and takes it out of the member's total.
+func (l *keyList) free() {
+	l.total.add(listSizes{-l.keyBytes, -l.goneBytes, -l.valueBytes})
+	*l = newKeyList(len(l.byShard), new(listSizes)) // a stream may be in the middle of a page
 }
 
 // write gives a key a value, which must have memory of its own, unless the key has that version already.
 func (l *keyList) write(shard int, v *value) *listed {
-	k, tag := l.byKey[v.Key], v.tag()
+	k, tag := l.byShard[shard][v.Key], v.tag()
 	switch {
 	case k == nil:
 		k = &listed{key: strings.Clone(v.Key), shard: uint16(shard), added: l.last + 1}
-		l.byKey[k.key] = k
-		l.grow(k.bytes(), 0)
+		if l.byShard[shard] == nil {
+			l.byShard[shard] = map[string]*listed{}
+		}
+		l.byShard[shard][k.key] = k
+		l.grow(listSizes{keyBytes: k.bytes()})
 	case k.kind == Written && k.tag == tag:
 		return k
 	default:
@@ -111,7 +132,7 @@ func (l *keyList) write(shard int, v *value) *listed {
 	l.last++
 	v.Key = k.key
 	k.kind, k.tag, k.value, k.changed = Written, tag, v, l.last
-	l.grow(0, v.bytes())
+	l.grow(listSizes{valueBytes: v.bytes()})
 	l.present.push(k)
 	if l.valued == nil {
 		l.valued = k
@@ -128,22 +149,22 @@ func (l *keyList) remove(k *listed, why ChangeKind) {
 	l.last++
 	k.kind, k.changed = why, l.last
 	l.gone.push(k)
+	l.grow(listSizes{goneBytes: k.bytes()})
 }
 
-// removeAll notes that the present keys for which a condition holds are gone.
-func (l *keyList) removeAll(why ChangeKind, is func(*listed) bool) {
-	for k := l.present.first; k != nil; {
-		next := k.next
-		if is(k) {
+// removeAll notes that the keys of a shard are gone, except for those that a listing has had. The number 0 stands for no listing.
+func (l *keyList) removeAll(shard int, why ChangeKind, listing uint32) {
+	for _, k := range l.byShard[shard] {
+		if listing == 0 || k.listing != listing {
 			l.remove(k, why)
 		}
-		k = next
 	}
 }
 
 func (l *keyList) unchain(k *listed) {
 	if k.kind != Written {
 		l.gone.remove(k)
+		l.grow(listSizes{goneBytes: -k.bytes()})
 		return
 	}
 	l.dropValue(k)
@@ -152,7 +173,7 @@ func (l *keyList) unchain(k *listed) {
 
 func (l *keyList) dropValue(k *listed) {
 	if k.value != nil {
-		l.grow(0, -k.value.bytes())
+		l.grow(listSizes{valueBytes: -k.value.bytes()})
 		k.value = nil
 	}
 	if l.valued == k {
@@ -169,9 +190,12 @@ func (l *keyList) shrinkValues(bytes int64) {
 
 // forget drops a key that is gone.
 func (l *keyList) forget(k *listed) {
-	l.gone.remove(k)
-	delete(l.byKey, k.key)
-	l.grow(-k.bytes(), 0)
+	l.unchain(k)
+	delete(l.byShard[k.shard], k.key)
+	if len(l.byShard[k.shard]) == 0 { // a map never shrinks
+		l.byShard[k.shard] = nil
+	}
+	l.grow(listSizes{keyBytes: -k.bytes()})
 }
 
 // trim drops the values and the keys that are gone, as far as their changes have numbers up to a given one.

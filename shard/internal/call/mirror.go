@@ -57,6 +57,7 @@ type mirror struct {
 	list     keyList
 	listings uint32 // the number of the last one
 	sources  []source
+	regained uint64             // counts how often a shard has become followed
 	streams  map[uint64]*stream // by the owner's run
 	readers  map[*reader]struct{}
 	finished int // the batches that readers have finished since the last trim
@@ -88,7 +89,7 @@ func (all *mirrors) open(c *Caller, scope Scope) *mirror {
 		return m
 	}
 	m := &mirror{
-		Scope: scope, caller: c, mu: &all.mu, due: make(chan struct{}, 1), list: keyList{byKey: map[string]*listed{}, total: &all.listSizes},
+		Scope: scope, caller: c, mu: &all.mu, due: make(chan struct{}, 1), list: newKeyList(len(c.shards), &all.listSizes),
 		sources: make([]source, len(c.shards)), streams: map[uint64]*stream{}, readers: map[*reader]struct{}{},
 	}
 	now := c.now()
@@ -112,8 +113,7 @@ func (m *mirror) end(failure error) {
 	}
 	delete(all.byScope, m.Scope)
 	m.stop()
-	m.list.grow(-m.list.keyBytes, -m.list.valueBytes)
-	m.list = keyList{byKey: map[string]*listed{}, total: new(listSizes)} // a stream may be in the middle of a page
+	m.list.free()
 	m.failure = failure
 	m.notifyAll()
 }
@@ -195,19 +195,25 @@ func (m *mirror) review(view *roster.View, isReady bool) (isWhole bool) {
 // reviewOwn gives up the keys of the shards that have gone to other members, and notices the shards that have come.
 func (m *mirror) reviewOwn(view *roster.View) {
 	m.streamTo(view, view.Self.Run)
-	hasLost := false
 	for shard := range m.sources {
 		src := &m.sources[shard]
 		isForeign := view.Owner(shard) != view.Self.Run
-		if src.stream == nil && src.isFollowed != isForeign {
-			src.isFollowed, src.lost = isForeign, m.caller.now()
-			hasLost = hasLost || isForeign
+		switch {
+		case src.stream != nil, src.isFollowed == isForeign:
+		case isForeign:
+			m.list.removeAll(shard, Moved, 0)
+			m.noteFollowed(shard)
+		default:
+			src.isFollowed, src.lost = false, m.caller.now()
 		}
 	}
-	if hasLost {
-		m.list.removeAll(Moved, func(k *listed) bool { return m.sources[k.shard].stream == nil && m.sources[k.shard].isFollowed })
-		m.changed.Notify()
-	}
+}
+
+// noteFollowed tells the readers that the list has the keys of a shard again.
+func (m *mirror) noteFollowed(shard int) {
+	m.sources[shard].isFollowed = true
+	m.regained++
+	m.changed.Notify()
 }
 
 // streamTo returns the stream to an owner, which it starts if there is none. It returns nil if that is no reachable member.
@@ -271,16 +277,19 @@ func (m *mirror) fit(room int64) {
 		}
 		largest.list.shrinkValues(largest.list.valueBytes / 2)
 	}
-	isFull := func() bool { return all.keyBytes > max(room/keysShare, 0) }
+	limit := max(room/keysShare, 0)
+	isFull := func() bool { return all.keyBytes > limit }
 	if !isFull() {
 		return
 	}
 	for _, other := range all.byScope {
 		other.forgetUnseen()
 	}
-	// Keys that are gone are kept for slow readers only. Those readers give way before a mirror does.
+	// Keys that are gone are kept for slow readers only, and those readers give way if that saves the mirror. They do not give way to
+	// one that is still reading its first keys, which may turn out to be too many all the same.
+	canBeSaved := all.keyBytes-all.goneBytes <= limit && m.current > 0
 	for _, other := range all.byScope {
-		for isFull() && other.endSlowestReader() {
+		for canBeSaved && isFull() && other.endSlowestReader() {
 		}
 	}
 	if isFull() {

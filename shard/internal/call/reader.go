@@ -38,6 +38,8 @@ type reader struct {
 	before    uint64             // what taken was before the present batch
 	ahead     map[*listed]uint64 // the changes after taken that it has yielded with the present batch
 	owed      []*listed          // the keys whose values it has not been able to get
+	deferred  map[*listed]uint64 // those of them whose shards are not followed, with the numbers of their last changes
+	reviewed  uint64             // what the mirror's regained was when it last looked at those
 	told      uint64             // the last outage that it has yielded
 	isCurrent bool               // it has yielded Current
 	isOver    bool               // the watcher wants no more
@@ -71,7 +73,7 @@ func (c *Caller) watchMirror(ctx context.Context, scope Scope, yield func(Change
 	c.mirrors.mu.Lock()
 	m := c.mirrors.open(c, scope)
 	m.wanted++
-	r := &reader{mirror: m, yield: yield, number: m.wanted}
+	r := &reader{mirror: m, yield: yield, number: m.wanted, deferred: map[*listed]uint64{}}
 	m.readers[r] = struct{}{}
 	m.mu.Unlock()
 	pace.Wake(m.due)
@@ -118,7 +120,7 @@ func (r *reader) run(ctx context.Context) error {
 			sortByKey(batch)
 		}
 		r.deliver(ctx, batch)
-		isComplete := r.finish() && isFresh && len(r.owed) == 0
+		isComplete := r.finish() && isFresh && !r.owes()
 		if isComplete && !r.isCurrent {
 			r.isCurrent = true
 			r.emit(ctx, Current, message.Entry{}, nil)
@@ -137,9 +139,10 @@ func (r *reader) await(ctx context.Context, pause *pace.Backoff) {
 		isFresh, hasOutage := r.current >= r.number, r.outage != nil
 		mayRead := isFresh || hasOutage // during an outage, the keys that are available do not wait for the others
 		hasChanges := mayRead && r.list.last > r.taken
-		isCurrentDue := isFresh && !r.isCurrent && len(r.owed) == 0
+		isCurrentDue := isFresh && !r.isCurrent && !r.owes()
+		isReviewDue := len(r.deferred) > 0 && r.reviewed != r.regained
 		isOutageDue := hasOutage && r.told != r.outages
-		isDue := hasChanges || isCurrentDue || isOutageDue || r.whyEnded() != nil
+		isDue := hasChanges || isCurrentDue || isReviewDue || isOutageDue || r.whyEnded() != nil
 		r.isBusy = isDue
 		var changed, refreshed <-chan struct{}
 		if mayRead {
@@ -181,13 +184,42 @@ func (r *reader) take() []*listed {
 	if len(r.ahead) > 0 {
 		batch = slices.DeleteFunc(batch, func(k *listed) bool { return r.ahead[k] == k.changed })
 	}
-	if len(r.owed) > 0 {
-		unchanged := slices.DeleteFunc(r.owed, func(k *listed) bool { return k.changed > r.taken })
-		batch = append(unchanged, batch...)
+	if owed := r.takeOwed(); len(owed) > 0 {
+		batch = append(owed, batch...)
 	}
 	r.before, r.taken = r.taken, r.list.last
 	r.ahead, r.owed, r.isBusy = nil, nil, true
 	return batch
+}
+
+// owes reports whether the reader has left out keys for lack of their values.
+func (r *reader) owes() bool { return len(r.owed)+len(r.deferred) > 0 }
+
+// takeOwed returns the owed keys that a listing may have now. It leaves out those that have changed, which come with the other changes.
+// The keys of a shard that is not followed are set aside until it is, so that they cost nothing during an outage. It needs mu.
+func (r *reader) takeOwed() (keys []*listed) {
+	if r.reviewed != r.regained {
+		r.reviewed = r.regained
+		for k, changed := range r.deferred {
+			if !r.sources[k.shard].isFollowed {
+				continue
+			}
+			delete(r.deferred, k)
+			if k.changed == changed {
+				keys = append(keys, k)
+			}
+		}
+	}
+	for _, k := range r.owed {
+		switch {
+		case k.changed > r.taken:
+		case r.sources[k.shard].isFollowed:
+			keys = append(keys, k)
+		default:
+			r.deferred[k] = k.changed
+		}
+	}
+	return keys
 }
 
 // finish ends a batch, and reports whether the reader goes on.
@@ -237,13 +269,13 @@ func (r *reader) deliver(ctx context.Context, batch []*listed) {
 	}
 }
 
-// followedShards returns the shards of those of some keys that are present, without those that may be unavailable.
+// followedShards returns the shards of those of some keys that lack their values, without those that may be unavailable.
 func (r *reader) followedShards(keys []*listed) (shards []int) {
 	isNeeded := make([]bool, len(r.sources))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, k := range keys {
-		if k.kind == Written {
+		if k.kind == Written && k.value == nil {
 			isNeeded[k.shard] = true
 		}
 	}

@@ -239,7 +239,7 @@ func (s *stream) apply(digest message.Digest, wanted uint64) error {
 		case c.Found:
 			s.list.write(c.shard, c.value)
 		default:
-			s.list.remove(s.list.byKey[c.Key], Removed)
+			s.list.remove(s.list.byShard[c.shard][c.Key], Removed)
 		}
 	}
 	if s.list.last > last {
@@ -320,13 +320,9 @@ func (s *stream) relist(id uint64, shards []int) bool {
 		s.layout = nil
 		return false
 	}
-	s.list.removeAll(Removed, func(k *listed) bool {
-		src := s.sources[k.shard]
-		return src.stream == s && !src.isFollowed && k.listing != number
-	})
 	for _, shard := range shards {
-		s.sources[shard].isFollowed = true
+		s.list.removeAll(shard, Removed, number)
+		s.noteFollowed(shard)
 	}
-	s.changed.Notify()
 	return true
 }
