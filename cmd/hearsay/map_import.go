@@ -27,7 +27,7 @@ type mapImportCmd struct {
 func (mapImportCmd) Help() string {
 	return `Reads the output of "map list --json", or lines such as {"key": "a", "value": "b"}, which may be compressed with gzip. ` +
 		"Entries keep their expiry times, and those that have expired are left out. Other keys stay as they are.\n\n" +
-		"The command writes while it reads. It stops at the first bad line, and says how many keys it has written before. " +
+		"The command writes while it reads, in parts of about 512 KiB. It stops at the first bad line, and says how many keys it has written before. " +
 		"If an import is interrupted, run it again."
 }
 

@@ -1,6 +1,7 @@
 package maps
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
@@ -230,6 +231,9 @@ func (r *lineReader) expiry() (expires time.Time, err error) {
 		return expires, r.json.SkipValue()
 	}
 	r.scratch, err = r.text(r.scratch[:0], errNoTime)
+	if space := bytes.IndexByte(r.scratch, ' '); space == len(time.DateOnly) { // RFC 3339 allows that, and databases print it
+		r.scratch[space] = 'T'
+	}
 	if err == nil && expires.UnmarshalText(r.scratch) != nil {
 		err = errNoTime
 	}

@@ -54,7 +54,7 @@ func TestABatchReadsTheSameHoweverItWasSaved(t *testing.T) {
 		"two arrays":      "[" + a + "]\n[]\n[" + b + "]\n",
 		"pretty-printed":  pretty.String(),
 		"two pages":       a + `{"complete":false,"count":1,"next":"a"}` + b + `{"complete":true,"count":1}`,
-		"other spellings": `{"value":{"base64":"w6kK"},"expires":null,"k\u0065y":"a","etag":"\"x\"","concurrent":2}` + strings.Replace(b, "12:00:00Z", "14:00:00.0+02:00", 1),
+		"other spellings": `{"value":{"base64":"w6kK"},"expires":null,"k\u0065y":"a","etag":"\"x\"","concurrent":2}` + strings.Replace(b, "T12:00:00Z", " 14:00:00.0+02:00", 1),
 	} {
 		for _, from := range []io.Reader{strings.NewReader(text), iotest.OneByteReader(strings.NewReader(text))} {
 			if got, err := readAll(from); got != "a=é\n b=@12:00" || err != nil {
