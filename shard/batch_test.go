@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
@@ -88,7 +89,7 @@ func TestBatchesCarryTheLargestValues(t *testing.T) {
 		withFleet(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
 			if isRelayed { // requests of the node then take the place of the connection
 				f.CutLink(0, 1)
-				time.Sleep(20 * time.Second)
+				synctest.Sleep(20 * time.Second)
 			}
 			values := maps.Collect(numbered("large", 24, strings.Repeat("v", shard.ValueMax)))
 			maps.Insert(values, numbered("small", 500, "v"))
@@ -114,7 +115,7 @@ func TestPutAllWritesTheKeysOfASlowSourceAsTheyCome(t *testing.T) {
 		f.putAll(0, func(yield func(string, string) bool) {
 			for key, value := range numbered("k", 3, "v") {
 				yield(key, value)
-				time.Sleep(5 * batchTrip)
+				synctest.Sleep(5 * batchTrip)
 				f.expect(1, key, value)
 			}
 		})
@@ -153,7 +154,7 @@ func TestPutAllSaysWhetherItMayHaveWritten(t *testing.T) {
 		wantError(t, m.PutAll(brief, maps.All(map[string]string{f.keyAt(1): "v"})), context.DeadlineExceeded, true)
 
 		wantError(t, m.PutAll(t.Context(), numbered("endless", 1<<30, strings.Repeat("v", 1000))), shard.ErrFull, true)
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		wantError(t, m.PutAll(t.Context(), numbered("more", 100, "v")), shard.ErrFull, false)
 	})
 }
@@ -171,7 +172,7 @@ func TestABatchThatReachesTwoOwnersTakesEffectOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		maps.DeleteFunc(want, func(key, _ string) bool { return strings.HasPrefix(key, "k1") })
-		time.Sleep(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		f.Heal()
 		f.settle()
 		f.expectAll(owner, want)
@@ -192,7 +193,7 @@ func TestConcurrentDeleteAllsCountEachKeyOnce(t *testing.T) {
 
 func TestGetAllLoadsItsMissingKeysAtOnce(t *testing.T) {
 	load := func(_ context.Context, key string) (string, bool, error) {
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		return "v", key != "missing", nil
 	}
 	withTrips(t, 3, shard.Options[string]{Cache: true, Load: load}, func(t *testing.T, f *fleet) {

@@ -2,6 +2,7 @@ package shard_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
@@ -49,7 +50,7 @@ func TestOnlyThePresentVersionLetsAWritePass(t *testing.T) {
 func TestAListingHasTheVersionOfAMergedValue(t *testing.T) {
 	withFleet(t, 4, shard.Options[string]{Copies: 4, Merge: union}, func(t *testing.T, f *fleet) {
 		f.Partition([]int{0, 1})
-		time.Sleep(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		f.put(0, "k", "a")
 		f.put(2, "k", "b")
 		f.Heal()
