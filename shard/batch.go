@@ -15,8 +15,8 @@ func (m *Map[V]) Len(ctx context.Context) (int, error) {
 	return n, m.describe("count", err)
 }
 
-// GetAll is [Map.Get] for several keys, with one request to each of their owners. The result has the keys that exist. If any key fails,
-// so does GetAll.
+// GetAll is [Map.Get] for several keys, with one request to each of their owners for each 500 KiB of values. The result has the keys that
+// exist. If any key fails, so does GetAll.
 func (m *Map[V]) GetAll(ctx context.Context, keys []string) (map[string]V, error) {
 	entries, err := m.calls.GetAll(ctx, keys, m.terms.ofLoads())
 	values := make(map[string]V, len(keys))
@@ -64,7 +64,7 @@ func (m *Map[V]) writeAll(ctx context.Context, add func(*call.Writer, message.Ex
 }
 
 // DeleteAll removes the keys that begin with a prefix, and returns their number. It removes each key that exists throughout the call,
-// but may leave those that are written meanwhile. If an owner crashes, the number may be too low. In a cache, DeleteAll also discards the
+// but may leave those that are written meanwhile. If keys move or an owner crashes meanwhile, the number may be inexact. In a cache, DeleteAll also discards the
 // loads of such keys that have begun before it.
 //
 // An empty prefix is more likely a mistake, and gives [ErrOptions]; use [Map.Clear]. The other errors are those of [Map.Delete], and wrap

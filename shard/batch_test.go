@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -97,6 +98,19 @@ func TestBatchesCarryTheLargestValues(t *testing.T) {
 			f.expectAll(1, values)
 		})
 	}
+}
+
+func TestGetAllFetchesInBatchesWhatExceedsOneResponse(t *testing.T) {
+	withTrips(t, 3, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		want := maps.Collect(numbered("k", 2000, strings.Repeat("v", 2000)))
+		f.putAll(0, maps.All(want))
+		before, during := runtime.NumGoroutine(), make(chan int)
+		time.AfterFunc(batchTrip*3/2, func() { during <- runtime.NumGoroutine() })
+		got, err := f.at(0).GetAll(t.Context(), slices.Collect(maps.Keys(want)))
+		if more := <-during - before; more > 100 || err != nil || !maps.Equal(got, want) {
+			t.Errorf("got %d keys and %v, with %d goroutines", len(got), err, more)
+		}
+	})
 }
 
 func TestTheLaterOfEqualKeysWins(t *testing.T) {
@@ -193,7 +207,7 @@ func TestConcurrentDeleteAllsCountEachKeyOnce(t *testing.T) {
 
 func TestGetAllLoadsItsMissingKeysAtOnce(t *testing.T) {
 	load := func(_ context.Context, key string) (string, bool, error) {
-		synctest.Sleep(time.Second)
+		time.Sleep(time.Second)
 		return "v", key != "missing", nil
 	}
 	withTrips(t, 3, shard.Options[string]{Cache: true, Load: load}, func(t *testing.T, f *fleet) {

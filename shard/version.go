@@ -56,6 +56,9 @@ func (m *Map[V]) PutIf(ctx context.Context, key string, value V, version Version
 	if err == nil {
 		dot, err = m.editIf(ctx, key, edit, version)
 	}
+	if err == nil && edit.Expiry.HasPassed(message.Now()) { // the key is missing
+		return "", nil
+	}
 	return versionAfter(dot, err), m.describe("put", err)
 }
 

@@ -87,6 +87,9 @@ func TestExpiresTakesThePlaceOfATTL(t *testing.T) {
 				t.Fatal(err)
 			}
 			f.expect(1, "k0", "")
+			if version, err := m.On(shard.Terms{Expires: past}).PutIf(ctx, "k0", "v", ""); version != "" || err != nil {
+				t.Errorf("got %q, %v", version, err)
+			}
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/field"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
@@ -14,7 +15,7 @@ import (
 
 // A batch consists of ordinary calls, which share their first attempt: each owner gets one request with all calls for its shards. A call that
 // this does not settle goes on alone, as if its first attempt had failed. That is so if its shard has moved, if its owner runs release 0.12,
-// if its key must be loaded, or if its value has not fit into the response. Each write has its own client session, so its retry is
+// or if its key must be loaded. Each write has its own client session, so its retry is
 // recognized like that of a single write, also after a partition.
 
 const (
@@ -23,8 +24,12 @@ const (
 	// requestBytes is the size at which a request takes no further calls. Other calls wait while the owner executes it, and with
 	// the largest value at its end, it still fits into a request of the node.
 	requestBytes = 192 << 10
+	// dotBytes is the most that an entry of a vector takes in a request.
+	dotBytes = 18
 	// aloneAtOnce is how many calls of a batch go on alone at a time. It is enough for them to share round trips and syncs.
 	aloneAtOnce = 512
+	// partsAtOnce is how many requests fetch the values that have not fit into one response. An owner queues little more than that.
+	partsAtOnce = 4
 )
 
 // batch is some calls, with the responses to their first attempt.
@@ -35,10 +40,13 @@ type batch struct {
 
 // parcel is the calls of a batch that travel in one request.
 type parcel struct {
-	owner   *roster.Peer // nil for this member
-	calls   []int        // their indexes in the batch
-	encoded []byte
+	owner *roster.Peer // nil for this member
+	calls []int        // their indexes in the batch
+	bytes int
 }
+
+// encodings has the buffers for parcels. The garbage collector frees them when a map is idle.
+var encodings = sync.Pool{New: func() any { return new([]byte) }}
 
 // attemptAll makes the first attempt at some calls. op is [message.Reads] or [message.Writes].
 func (c *Caller) attemptAll(ctx context.Context, op message.Op, calls []message.Request, fallback fallback) batch {
@@ -65,7 +73,7 @@ func (c *Caller) pack(calls []message.Request, fallback fallback) (parcels []*pa
 		}
 		owner := view.Owner(q.Shard)
 		p := open[owner]
-		if p == nil || len(p.encoded) >= requestBytes {
+		if p == nil || p.bytes >= requestBytes {
 			if !view.Statuses[owner].TakesSpans() {
 				continue
 			}
@@ -75,15 +83,45 @@ func (c *Caller) pack(calls []message.Request, fallback fallback) (parcels []*pa
 		if c.Holder != nil && p.owner != nil {
 			q.Promised, _ = c.Holder.Standing(q.Shard)
 		}
-		p.calls, p.encoded = append(p.calls, i), q.AppendTo(p.encoded)
+		p.calls, p.bytes = append(p.calls, i), p.bytes+q.Size()+len(q.Seen)*dotBytes
 	}
 	return parcels
 }
 
-// send sends a parcel once, and sets the responses of its calls.
+// send sends a parcel once, and sets the responses of its calls. If those have not all fit into the response, it sends the rest in
+// parcels of the size that has.
 func (c *Caller) send(ctx context.Context, op message.Op, p *parcel, b batch, fallback fallback) {
+	r := c.attemptParcel(ctx, op, p, b, fallback)
+	if r.Status == message.Moved { // the owner has done nothing
+		return
+	}
+	rest, isWellFormed := p.unpack(r.Value, b)
+	if r.Status != message.OK || !isWellFormed {
+		for _, i := range p.calls {
+			b.responses[i] = message.Response{Status: message.Interrupted}
+		}
+		return
+	}
+	answered := len(p.calls) - len(rest)
+	if answered == 0 || len(rest) == 0 {
+		return
+	}
+	parts := slices.Collect(slices.Chunk(rest, answered))
+	_ = pace.Each(ctx, len(parts), partsAtOnce, func(ctx context.Context, i int) error { // the calls that an error leaves go on alone
+		c.send(ctx, op, &parcel{owner: p.owner, calls: parts[i]}, b, fallback)
+		return ctx.Err()
+	})
+}
+
+func (c *Caller) attemptParcel(ctx context.Context, op message.Op, p *parcel, b batch, fallback fallback) message.Response {
+	encoded := encodings.Get().(*[]byte)
+	defer encodings.Put(encoded)
+	*encoded = (*encoded)[:0]
+	for _, i := range p.calls {
+		*encoded = b.calls[i].AppendTo(*encoded)
+	}
 	first := &b.calls[p.calls[0]]
-	q := &message.Request{Op: op, Key: first.Key, Shard: first.Shard, Value: p.encoded} // if it is abandoned, it counts for that key
+	q := &message.Request{Op: op, Key: first.Key, Shard: first.Shard, Value: *encoded} // if it is abandoned, it counts for that key
 	var r message.Response
 	var unanswered *pending
 	if fallback == bypassCache {
@@ -98,26 +136,26 @@ func (c *Caller) send(ctx context.Context, op message.Op, p *parcel, b batch, fa
 	if unanswered != nil && op.Writes() {
 		c.abandon(unanswered, p.owner, q, true)
 	}
-	hasDoneNothing := r.Status == message.Moved
-	if hasDoneNothing || (r.Status == message.OK && p.unpack(r.Value, b)) {
-		return
-	}
-	for _, i := range p.calls {
-		b.responses[i] = message.Response{Status: message.Interrupted}
-	}
+	return r
 }
 
-// unpack sets the responses of the parcel's calls, and reports whether those were well formed.
-func (p *parcel) unpack(outcomes string, b batch) bool {
+// unpack sets the responses of the parcel's calls, and returns the calls that have got none.
+func (p *parcel) unpack(outcomes string, b batch) (rest []int, isWellFormed bool) {
+	isAnswered := make([]bool, len(p.calls))
 	in := field.Reader[string]{Rest: outcomes}
 	for in.More() {
 		number := in.Index()
 		if number >= len(p.calls) {
-			return false
+			return nil, false
 		}
-		b.responses[p.calls[number]] = message.ReadResponse(&in)
+		b.responses[p.calls[number]], isAnswered[number] = message.ReadResponse(&in), true
 	}
-	return in.Err == nil
+	for number, i := range p.calls {
+		if !isAnswered[number] {
+			rest = append(rest, i)
+		}
+	}
+	return rest, in.Err == nil
 }
 
 // finishAll calls settle with the index of each call whose response is final. Unless that fails for any, it then calls alone for

@@ -113,13 +113,13 @@ func (c *Caller) Drain(ctx context.Context) {
 }
 
 // request returns a request for a key.
-func (c *Caller) request(op message.Op, key string) *message.Request {
-	return &message.Request{Op: op, Key: key, Shard: place.ShardOf(key, len(c.shards))}
+func (c *Caller) request(op message.Op, key string) message.Request {
+	return message.Request{Op: op, Key: key, Shard: place.ShardOf(key, len(c.shards))}
 }
 
 // Put sets the value of a key, and returns the dot of that.
 func (c *Caller) Put(ctx context.Context, key string, value []byte, expiry message.Expiry) (_ replica.Dot, err error) {
-	q := c.request(message.Put, key)
+	q := new(c.request(message.Put, key))
 	defer c.count(putCall, q.Shard, c.now(), &err)
 	q.Value, q.Expiry = value, expiry
 	r, err := c.do(ctx, q)
@@ -128,7 +128,7 @@ func (c *Caller) Put(ctx context.Context, key string, value []byte, expiry messa
 
 // Delete removes a key.
 func (c *Caller) Delete(ctx context.Context, key string) (err error) {
-	q := c.request(message.Delete, key)
+	q := new(c.request(message.Delete, key))
 	defer c.count(deleteCall, q.Shard, c.now(), &err)
 	_, err = c.do(ctx, q)
 	return err
@@ -136,7 +136,7 @@ func (c *Caller) Delete(ctx context.Context, key string) (err error) {
 
 // Run has the owner of a key run an operation, and returns its result. ran is false if the owner lacks the operation, and no other has run it.
 func (c *Caller) Run(ctx context.Context, key, name string, argument []byte, expiry message.Expiry) (result string, ran bool, err error) {
-	q := c.request(message.Run, key)
+	q := new(c.request(message.Run, key))
 	q.Name, q.Value, q.Expiry, q.Flags = name, argument, expiry, c.loadFlags()
 	began := c.now()
 	r, err := c.do(ctx, q)
@@ -350,6 +350,8 @@ type pending struct {
 	timer    *time.Timer
 	reply    message.Reply
 	owner    *roster.Peer // nil for this member
+	// request is a copy for this member's own share. A pointer that passed the interface would move each request to the heap.
+	request message.Request
 
 	holder Holder // of an attempt whose caller follows the shard, with that shard and its term
 	shard  int
@@ -394,7 +396,9 @@ func (c *Caller) attempt(ctx context.Context, owner *roster.Peer, q *message.Req
 	case owner != nil:
 		owner.Call(q, isRetry, p.reply)
 	case c.Holder != nil:
-		c.Holder.Serve(q, p.reply)
+		p.request = *q
+		c.Holder.Serve(&p.request, p.reply)
+		p.request = message.Request{}
 	default:
 		return message.Response{Status: message.Moved}, nil
 	}

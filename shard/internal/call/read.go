@@ -39,7 +39,7 @@ func (c *Caller) readWith(ctx context.Context, q *message.Request, fallback fall
 	case err == nil && r.Status == message.LoadIt:
 		r, err = c.loadForOwner(ctx, q, r.Version)
 	case err != nil && fallback == bypassCache && c.isBeyondCache(err):
-		r, err = c.bypass(ctx, q)
+		r, err = c.bypass(ctx, q.Keep())
 	}
 	if err != nil {
 		return message.Entry{}, err
@@ -94,7 +94,7 @@ func (c *Caller) Get(ctx context.Context, key string, expiry message.Expiry) (_ 
 
 // requestToGet returns a Get that loads a missing key. Its Session names the call, so that the caller can give it up.
 func (c *Caller) requestToGet(key string, expiry message.Expiry) message.Request {
-	q := *c.request(message.Get, key)
+	q := c.request(message.Get, key)
 	q.Flags, q.Expiry, q.Session = c.loadFlags(), expiry, rand.Uint64()
 	return q
 }
@@ -125,7 +125,7 @@ func (c *Caller) reportNearReads() {
 		for keys := range slices.Chunk(c.near.review(c.now()), batchCalls) {
 			calls := make([]message.Request, len(keys))
 			for i, key := range keys {
-				calls[i] = *c.request(message.Touch, key)
+				calls[i] = c.request(message.Touch, key)
 			}
 			c.attemptAll(ctx, message.Reads, calls, waitForOwner)
 		}

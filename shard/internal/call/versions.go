@@ -25,7 +25,7 @@ func TagOf(dot replica.Dot) string { return replica.RecordOf(replica.Version{Dot
 
 // GetApart returns the concurrent values of a key without merging them, the latest first. All have the key's tag. It loads no missing key.
 func (c *Caller) GetApart(ctx context.Context, key string) (entries []message.Entry, err error) {
-	q := c.request(message.Get, key)
+	q := new(c.request(message.Get, key))
 	defer c.count(getCall, q.Shard, c.now(), &err)
 	q.Flags = message.Apart
 	r, err := c.do(ctx, q)
@@ -44,7 +44,7 @@ func (c *Caller) GetApart(ctx context.Context, key string) (entries []message.En
 
 // EditIf sets or removes a key if that has a tag, which is empty for a missing key. It returns the dot of the change, or [ErrChanged].
 func (c *Caller) EditIf(ctx context.Context, key string, edit message.Edit, tag string) (_ replica.Dot, err error) {
-	get := c.request(message.Get, key)
+	get := new(c.request(message.Get, key))
 	get.Flags = message.Apart // only the tag matters
 	defer c.count(updateCall, get.Shard, c.now(), &err)
 	for {

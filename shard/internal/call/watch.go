@@ -101,7 +101,7 @@ func (s *shard) unsubscribe(key string, f *feed) {
 func (c *Caller) follow(ctx context.Context, s *shard, key string, f *feed) {
 	name := roster.RandomID()
 	for ctx.Err() == nil {
-		q := c.request(message.Get, key)
+		q := new(c.request(message.Get, key))
 		read, interrupt := context.WithCancel(ctx)
 		s.mu.Lock()
 		if !f.isWanted && f.err == nil {

@@ -32,6 +32,7 @@ type Writer struct {
 	next gathered
 
 	turn      chan struct{} // a lock, which is held while a batch is in flight, and guards the following fields
+	sent      gathered      // the last batch
 	done      int
 	uncertain bool // a write may have taken effect
 	err       error
@@ -43,8 +44,7 @@ type gathered struct {
 	calls    []message.Request
 	indexOf  map[string]int
 	values   []byte // the memory for those of the calls
-	bytes    int
-	replaced int // the writes that later ones have made needless
+	replaced int    // the writes that later ones have made needless
 }
 
 // NewWriter returns a writer, which must be closed.
@@ -60,17 +60,17 @@ func (w *Writer) Put(key string, value []byte, expiry message.Expiry) error {
 		return err
 	}
 	q := w.caller.request(message.Put, key)
-	q.Value, q.Expiry = value, expiry
-	return w.add(q)
+	q.Expiry = expiry
+	return w.add(q, value)
 }
 
 var errEarlierWrite = errors.New("an earlier write has failed")
 
-func (w *Writer) add(q *message.Request) error {
+func (w *Writer) add(q message.Request, value []byte) error {
 	w.mu.Lock()
 	isFirst := len(w.next.calls) == 0
-	w.next.add(q)
-	isFull := len(w.next.calls) >= batchCalls || w.next.bytes >= batchBytes
+	w.next.add(q, value)
+	isFull := len(w.next.calls) >= batchCalls || len(w.next.values) >= batchBytes
 	w.mu.Unlock()
 	switch {
 	case isFull:
@@ -85,16 +85,11 @@ func (w *Writer) add(q *message.Request) error {
 	return nil
 }
 
-func (g *gathered) add(q *message.Request) {
-	if len(q.Value) > cap(g.values)-len(g.values) {
-		g.values = make([]byte, 0, len(q.Value)+g.bytes/2)
-	}
-	g.values = append(g.values, q.Value...)
-	g.bytes += len(q.Value)
-	kept := *q
-	kept.Value = g.values[len(g.values)-len(q.Value):]
+func (g *gathered) add(q message.Request, value []byte) {
+	g.values = append(g.values, value...)
+	q.Value = g.values[len(g.values)-len(value):]
 	if i, isRepeated := g.indexOf[q.Key]; isRepeated {
-		g.calls[i] = kept
+		g.calls[i] = q
 		g.replaced++
 		return
 	}
@@ -102,20 +97,16 @@ func (g *gathered) add(q *message.Request) {
 		g.indexOf = map[string]int{}
 	}
 	g.indexOf[q.Key] = len(g.calls)
-	g.calls = append(g.calls, kept)
+	g.calls = append(g.calls, q)
 }
 
-// take returns the gathered writes, and begins another batch, which will probably be as large.
+// take returns the gathered writes, and begins another batch in the memory of the one before. The caller has the turn.
 func (w *Writer) take() gathered {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	g := w.next
-	clear(g.indexOf)
-	w.next = gathered{indexOf: g.indexOf}
-	if len(g.calls) >= batchCalls/2 {
-		w.next.calls = make([]message.Request, 0, batchCalls)
-	}
-	return g
+	clear(w.next.indexOf)
+	w.sent, w.next = w.next, gathered{calls: w.sent.calls[:0], values: w.sent.values[:0], indexOf: w.next.indexOf}
+	return w.sent
 }
 
 // flush sends what has gathered, after the batch that is in flight.
@@ -199,7 +190,7 @@ func (c *Caller) DeleteAll(ctx context.Context, prefix string) (int, error) {
 	wasOutnumbered := c.Roster.View().IsOutnumbered
 	w := c.NewWriter(ctx)
 	err := c.scan(ctx, prefix, "", message.Deletes, func(key string, _ replica.Record) bool {
-		return w.add(c.request(message.Delete, strings.Clone(key))) == nil
+		return w.add(c.request(message.Delete, strings.Clone(key)), nil) == nil
 	})
 	n, err := w.Close(err)
 	if err == nil && (wasOutnumbered || c.Roster.View().IsOutnumbered) { // the silent members may have keys even if these have none

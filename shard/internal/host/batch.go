@@ -13,16 +13,19 @@ type batch struct {
 	reply message.Reply
 
 	mu       sync.Mutex // it comes after the lock of a shard
-	outcomes []byte
+	outcomes *[]byte
 	open     int // the calls without an outcome, and one more while further calls may begin
 }
+
+// outcomeBuffers has empty buffers for outcomes. The garbage collector frees them when a map is idle.
+var outcomeBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // outcomesMax is the size at which a batch begins no further calls. One more value, and the outcomes without values, still fit into an answer.
 const outcomesMax = message.AnswerMax - 2*message.ValueMax
 
 // serveBatch executes the calls of a batch in their order, each as if it had come alone. It replies when all have their responses.
 func (h *Host) serveBatch(q *message.Request, reply message.Reply) {
-	b, arrived := &batch{reply: reply, open: 1}, h.noteAwake()
+	b, arrived := &batch{reply: reply, outcomes: outcomeBuffers.Get().(*[]byte), open: 1}, h.noteAwake()
 	defer b.end(0, nil)
 	var inner message.Request
 	in := field.Bytes{Rest: q.Value}
@@ -51,7 +54,7 @@ func mayBeIn(batch, call message.Op) bool {
 func (b *batch) begin() (hasRoom bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	hasRoom = len(b.outcomes) < outcomesMax
+	hasRoom = len(*b.outcomes) < outcomesMax
 	if hasRoom {
 		b.open++
 	}
@@ -68,17 +71,19 @@ func (b *batch) end(number int, r *message.Response) {
 	isLast := b.open == 0
 	b.mu.Unlock()
 	if isLast {
-		b.reply(message.Response{Value: string(b.outcomes)})
+		b.reply(message.Response{Value: string(*b.outcomes)})
+		*b.outcomes = (*b.outcomes)[:0]
+		outcomeBuffers.Put(b.outcomes)
 	}
 }
 
 // add adds an outcome. Reads that have waited for commits could overfill the answer. They are left out, so that their caller repeats them.
 func (b *batch) add(number int, r *message.Response) {
 	hasValue := r.Version != ""
-	if hasValue && len(b.outcomes)+len(r.Value) > outcomesMax+message.ValueMax {
+	if hasValue && len(*b.outcomes)+len(r.Value) > outcomesMax+message.ValueMax {
 		return
 	}
-	b.outcomes = message.AppendOutcome(b.outcomes, number, r)
+	*b.outcomes = message.AppendOutcome(*b.outcomes, number, r)
 }
 
 // sayingMissing returns the reply for the deletion of a missing key.

@@ -67,6 +67,8 @@ type session struct {
 	// and the frames that are due.
 	corked, hasChanges, hasFrames atomic.Bool
 
+	request message.Request // that the reader is serving
+
 	writing  chan struct{} // a lock for the order of the writes
 	wasLarge bool          // of the last write; guarded by writing
 
@@ -393,10 +395,11 @@ func (s *session) execute(frame []byte) bool {
 	switch kind := frame[frameHead-1]; {
 	case kind == frameCall && server != nil:
 		number := in.Number()
-		if q := message.ReadRequest(in); in.Err == nil {
-			op := q.Op
-			server.Serve(&q, func(r message.Response) { s.respond(number, op, r) })
+		s.request = message.ReadRequest(in)
+		if op := s.request.Op; in.Err == nil {
+			server.Serve(&s.request, func(r message.Response) { s.respond(number, op, r) })
 		}
+		s.request = message.Request{}
 	case kind == frameResponse:
 		number := in.Number()
 		if r := message.ReadResponse(in); in.Err == nil {

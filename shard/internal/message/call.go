@@ -66,6 +66,12 @@ func (e Expiry) From(now uint64) uint64 {
 	return now + uint64(e>>1)
 }
 
+// HasPassed reports whether a value that is written now has expired already.
+func (e Expiry) HasPassed(now uint64) bool {
+	at := e.From(now)
+	return at != 0 && at <= now
+}
+
 // Op is the kind of a call.
 type Op uint8
 
