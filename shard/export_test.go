@@ -34,6 +34,9 @@ func (m *Map[V]) Writers() int { return m.part.(*host.Host).Writers() }
 // PretendPause makes a member believe that its process has not run for some time.
 func (m *Map[V]) PretendPause(d time.Duration) { m.part.(*host.Host).PretendPause(d) }
 
+// CompactSoon makes a member with a disk compact its files, however small they are.
+func (m *Map[V]) CompactSoon() { m.part.(*host.Host).CompactSoon() }
+
 // Dedups returns the number of a member's deduplication records.
 func (m *Map[V]) Dedups() int { return m.part.(*host.Host).Dedups() }
 

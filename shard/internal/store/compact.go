@@ -9,6 +9,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
+	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
@@ -33,12 +34,18 @@ const (
 type compaction struct {
 	compacting sync.WaitGroup
 	isRunning  atomic.Bool
+	isDue      atomic.Bool // whatever the size of the files
 	// The writer may use the following fields while no compaction runs.
-	isDue  bool
 	failed time.Time
 
 	dedups  int       // of all shards
 	counted time.Time // when that was so
+}
+
+// CompactSoon makes a compaction due, whatever the size of the files. It is for tests.
+func (s *Store) CompactSoon() {
+	s.isDue.Store(true)
+	pace.Wake(s.wake)
 }
 
 // compactIfDue starts a compaction if the files have grown too large. Only the writer calls it.
@@ -53,7 +60,7 @@ func (s *Store) compactIfDue() {
 	if s.hasOutgrown(o, data) {
 		data += int64(s.countDedups()) * dedupBytes
 	}
-	isNeeded := s.isDue || s.hasOutgrown(o, data)
+	isNeeded := s.isDue.Load() || s.hasOutgrown(o, data)
 	fits := o.total == 0 || o.free-data >= o.reserve()/4
 	if !isNeeded || !fits || time.Since(s.failed) < compactPause {
 		return
@@ -69,7 +76,9 @@ func (s *Store) compactIfDue() {
 		} else {
 			err = rewrite.Finish()
 		}
-		s.isDue = s.isDue && err != nil
+		if err == nil {
+			s.isDue.Store(false)
+		}
 		if err != nil && !errors.Is(err, snapshot.ErrClosed) {
 			s.failed = time.Now()
 			s.member.Warn(fmt.Errorf("free space in %s: %w", s.cfg.Dir, err))

@@ -192,7 +192,7 @@ func TestCloseFailsIfTheDiskLacksAChange(t *testing.T) {
 
 // compact runs a compaction to its end, if the store lets one begin.
 func (w *watchful) compact() {
-	w.isDue = true
+	w.isDue.Store(true)
 	w.compactIfDue()
 	w.compacting.Wait()
 }
@@ -225,7 +225,7 @@ func TestAFailedCompactionKeepsTheFilesAndIsRepeatedLater(t *testing.T) {
 		time.Sleep(compactPause)
 		w.compactIfDue()
 		w.compacting.Wait()
-		if names := w.disk.Names(); w.isDue || len(names) != 1 || names[0] == before {
+		if names := w.disk.Names(); w.isDue.Load() || len(names) != 1 || names[0] == before {
 			t.Errorf("after the pause, the files are %q", names)
 		}
 		w.wantAllAfterAPowerCut("after the compaction")
@@ -249,7 +249,8 @@ func TestACompactionThatCloseInterruptsKeepsTheChangesBesideIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWatchful(t, 1)
 		member := held{w, make(chan struct{}), new(atomic.Int32)}
-		w.member, w.isDue = member, true
+		w.member = member
+		w.isDue.Store(true)
 		w.compactIfDue()
 		synctest.Wait()
 		w.put(0, "beside", "v")

@@ -153,7 +153,7 @@ func TestOpenReportsDamageAndHasASecondHeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Abandon()
-	if loaded.Header.Disk != 7 || !errors.Is(loaded.Damage, errGap) || !s.isDue {
+	if loaded.Header.Disk != 7 || !errors.Is(loaded.Damage, errGap) || !s.isDue.Load() {
 		t.Errorf("Open has found %+v", loaded)
 	}
 }

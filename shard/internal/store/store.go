@@ -129,7 +129,7 @@ func Open(cfg Config) (*Store, *Loaded, error) {
 		s.seqs[i] = shard.seq
 	}
 	s.savedHeader = loaded.Header
-	s.isDue = loaded.Damage != nil // so that the next run does not find it again
+	s.isDue.Store(loaded.Damage != nil) // so that the next run does not find it again
 	return s, loaded, nil
 }
 
