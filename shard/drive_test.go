@@ -28,6 +28,7 @@ type disk struct {
 	boots   int
 	hung    chan struct{} // closed when a hang ends; nil if there is none
 	written int
+	removed int  // files, which only a compaction removes
 	isShort bool // it has no room for more data, but still takes writes
 }
 
@@ -142,7 +143,10 @@ func (m mount) MkdirAll(dir string) error {
 }
 
 func (m mount) Remove(name string) error {
-	return m.do(func(d *snapshottest.Disk) error { return d.Remove(name) })
+	return m.do(func(d *snapshottest.Disk) error {
+		m.disk.removed++
+		return d.Remove(name)
+	})
 }
 
 func (m mount) SyncDir(dir string) error {
@@ -258,142 +262,4 @@ func TestReadWaitsOnlyForWritesOfItsKey(t *testing.T) {
 			}
 		}
 	})
-}
-
-func (s *story) keepOldDisks() {
-	s.oldDisks = map[int]*snapshottest.Disk{}
-	for _, i := range s.Running() {
-		s.disk(i).edit(func(d *disk) { s.oldDisks[i] = d.files.Copy(uint64(i)) })
-	}
-}
-
-func (s *story) mendDisks() {
-	for i := range s.Len() {
-		s.disk(i).mend()
-	}
-}
-
-// diskFault stops all members, or spoils the disk of one.
-func (s *story) diskFault() {
-	s.calm()
-	s.burst()
-	i := s.pick()
-	switch kind := s.random.IntN(13); kind {
-	case 10: // two disks have room, so no write may fail
-		for _, short := range s.shuffled()[2:] {
-			s.t.Logf("short disk at n%d", short)
-			s.disk(short).edit(func(d *disk) { d.isShort = true })
-			s.burst()
-		}
-		time.Sleep(time.Duration(s.random.IntN(8000)) * time.Millisecond)
-		s.burst()
-		s.calm()
-		time.Sleep(6 * time.Second) // a member says for 5 s more that its disk is short, and the next fault may take one of the other two
-	case 11, 12:
-		s.crashTwo()
-	case 0:
-		s.t.Logf("full disk at n%d", i)
-		s.disk(i).fill()
-		time.Sleep(time.Duration(s.random.IntN(4000)) * time.Millisecond)
-		s.burst()
-	case 1:
-		s.t.Logf("hung disk at n%d", i)
-		s.disk(i).hang()
-		time.Sleep(time.Duration(s.random.IntN(4000)) * time.Millisecond)
-		s.burst()
-		s.pause(200)
-		s.mendDisks()
-	case 2, 3:
-		s.markCrashed(i)
-		s.cutPower(i)
-		s.settle()
-		if old := s.oldDisks[i]; kind == 2 && old != nil {
-			s.t.Logf("old disk at n%d", i)
-			s.disk(i).replace(old.Copy(1))
-		} else {
-			s.t.Logf("damaged disk at n%d", i)
-			s.disk(i).flip("", s.random)
-		}
-		s.start(i)
-		s.calm()
-	case 8, 9: // members come and go while one cannot save that
-		s.t.Logf("full disk at n%d, before others change", i)
-		s.disk(i).fill()
-		s.burst()
-		time.Sleep(time.Second)
-		s.outages.Add(1) // writes may lack a second disk
-		for _, other := range s.others(i)[:s.random.IntN(len(s.Running())-1)] {
-			s.stop(other)
-			s.stopping.Wait()
-			s.burst()
-		}
-		if s.random.IntN(2) == 0 {
-			s.t.Logf("add n%d", s.Add())
-		}
-		s.settle()
-		s.burst()
-		s.pause(40)
-		s.outage(6)
-		s.outages.Add(1)
-	default:
-		s.outages.Add(1)
-		s.outage(kind)
-		s.outages.Add(1)
-	}
-}
-
-// crashTwo cuts the power of two members at once, while a third lags. Their shards are unavailable until one of them is back.
-func (s *story) crashTwo() {
-	running := s.shuffled()
-	two, lagging := running[:2], running[2]
-	s.t.Logf("power cut of %v, while n%d lags", two, lagging)
-	s.SetLatency(10*s.latency, lagging)
-	s.burst()
-	s.outages.Add(1)
-	s.wasCut = true
-	s.markCrashed(two...)
-	s.cutPower(two...)
-	s.SetLatency(s.latency)
-	for _, i := range two {
-		time.Sleep([]time.Duration{0, 5 * time.Second, 70 * time.Second}[s.random.IntN(3)])
-		s.burst()
-		s.t.Logf("start n%d", i)
-		s.start(i)
-	}
-	s.calm()
-	s.outages.Add(1)
-}
-
-// outage stops all members in one of several ways, and starts them again one by one.
-func (s *story) outage(kind int) {
-	running := s.shuffled()
-	if kind < 6 {
-		s.t.Logf("stop all of %v, in turn: %t", running, kind == 4)
-		for _, i := range running {
-			if s.stop(i); kind == 4 {
-				s.stopping.Wait()
-				s.burst()
-			}
-		}
-		s.stopping.Wait()
-	} else {
-		s.t.Logf("power cut of %v", running)
-		s.wasCut = true
-		s.markCrashed(running...)
-		s.cutPower(running...)
-	}
-	for _, i := range s.random.Perm(s.Len()) {
-		s.t.Logf("start n%d", i)
-		s.start(i)
-		time.Sleep([]time.Duration{0, 0, time.Second, 35 * time.Second}[s.random.IntN(4)])
-		s.burst()
-	}
-	s.calm()
-}
-
-func (s *story) markCrashed(nodes ...int) {
-	for _, i := range nodes {
-		s.ended.Store(lifeOf(s.Node(i).Self()), true)
-		s.crashed.Store(lifeOf(s.Node(i).Self()), true)
-	}
 }

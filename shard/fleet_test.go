@@ -32,6 +32,13 @@ type fleet struct {
 }
 
 func newFleet(t *testing.T, cluster hearsaytest.Options, options func(i int) shard.Options[string]) *fleet {
+	return newFleetWithGuest(t, cluster, noGuest, options)
+}
+
+const noGuest = -1
+
+// newFleetWithGuest returns a fleet in which one node uses [shard.Connect].
+func newFleetWithGuest(t *testing.T, cluster hearsaytest.Options, guest int, options func(i int) shard.Options[string]) *fleet {
 	f := &fleet{t: t, maps: map[int]*shard.Map[string]{}, adders: map[int]shard.Op[string, string]{}, disks: map[int]*disk{}}
 	also := cluster.Program
 	cluster.Program = func(ctx context.Context, i int, node *hearsay.Node) {
@@ -42,7 +49,7 @@ func newFleet(t *testing.T, cluster hearsaytest.Options, options func(i int) sha
 		if cluster.Disks {
 			opts = shard.WithSpace(shard.WithDisk(opts, f.disk(i).mount()), f.disk(i).space)
 		}
-		m, err := shard.Open(ctx, node, "m", opts)
+		m, err := opener(i == guest)(ctx, node, "m", opts)
 		if err != nil {
 			t.Error(err)
 			return
@@ -69,6 +76,13 @@ func newFleet(t *testing.T, cluster hearsaytest.Options, options func(i int) sha
 	}
 	f.Cluster = hearsaytest.New(t, cluster)
 	return f
+}
+
+func opener(isGuest bool) func(context.Context, *hearsay.Node, string, shard.Options[string]) (*shard.Map[string], error) {
+	if isGuest {
+		return shard.Connect[string]
+	}
+	return shard.Open[string]
 }
 
 func hasStopped(node *hearsay.Node) bool {
