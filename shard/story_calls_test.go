@@ -20,10 +20,14 @@ func (s *story) runClient(ctx context.Context, c int, random *rand.Rand, act act
 	for n, busy := 0, 0; ctx.Err() == nil; n++ {
 		busy--
 		if busy < 0 {
+			pause := time.Duration(random.IntN(3000)) * time.Millisecond
+			if busy < -20 { // calls during a long wait cost much, and find little
+				pause *= 10
+			}
 			select {
 			case <-s.bursts[c]:
 				busy = 10
-			case <-time.After(time.Duration(random.IntN(3000)) * time.Millisecond):
+			case <-time.After(pause):
 			case <-ctx.Done():
 				return
 			}
