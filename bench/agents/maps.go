@@ -14,10 +14,12 @@ import (
 
 	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
+	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
 const (
-	benchMap = "bench"
+	// MapName is the name of the map that agents hold.
+	MapName = "bench"
 	// keysOfClient is how many keys each client writes and reads in turn.
 	keysOfClient = 20
 )
@@ -38,14 +40,8 @@ func Maps() harness.Workload {
 		if err != nil {
 			return err
 		}
-		if err := os.Setenv("HEARSAY_MAPS", benchMap); err != nil { // each measurement is a process of its own
-			return err
-		}
-		ours, err := s.startHearsay(ctx)
-		if err != nil {
-			return err
-		}
-		if err := run(ctx, s.hearsay, "map", "status", benchMap, "--wait", "--http", ours.last().ip+":8500"); err != nil {
+		ours := s.ours()
+		if err := ours.formWithMap(ctx); err != nil {
 			return err
 		}
 		stores := []store{{"hearsay", ours.agents, mapPut, mapGet}, {"etcd", members, etcdPut, etcdGet}}
@@ -54,6 +50,40 @@ func Maps() harness.Workload {
 			timeStores(ctx, f, stores, "reads", span, func(s store) keyCall { return s.get }),
 		)
 	})
+}
+
+// formWithMap starts a cluster whose agents hold a map, and returns when that has settled.
+func (c *cluster) formWithMap(ctx context.Context) error {
+	if err := os.Setenv("HEARSAY_MAPS", MapName); err != nil { // each measurement is a process of its own
+		return err
+	}
+	if err := c.form(ctx, c.nodes); err != nil {
+		return err
+	}
+	return run(ctx, c.program, "map", "status", MapName, "--wait", "--http", c.last().ip+":8500")
+}
+
+// MapHolders describes agents that hold the map [MapName] for a workload of another package.
+type MapHolders struct {
+	Program, Dir string
+	Count        int
+	Diskless     bool
+}
+
+// Start starts the agents, and returns the HTTP address of one. The caller must stop the processes, also after an error.
+func (h MapHolders) Start(ctx context.Context) (processes []*launch.Process, addr string, err error) {
+	s := site{hearsay: h.Program, dir: h.Dir, nodes: h.Count}
+	c := s.ours()
+	c.diskless = h.Diskless
+	if err = c.formWithMap(ctx); err == nil {
+		addr = c.last().ip + ":8500"
+	}
+	for _, a := range s.made {
+		if a.Process != nil {
+			processes = append(processes, a.Process)
+		}
+	}
+	return processes, addr, err
 }
 
 // store is a system whose clients are spread evenly over its members.
@@ -69,7 +99,7 @@ type keyCall func(ctx context.Context, at *agent, key string, value []byte) erro
 var errWrongValue = errors.New("a read has returned the wrong value")
 
 func mapKeyURL(at *agent, key string) string {
-	return at.url("/v1/hearsay/maps/" + benchMap + "/keys/" + key)
+	return at.url("/v1/hearsay/maps/" + MapName + "/keys/" + key)
 }
 
 func mapPut(ctx context.Context, at *agent, key string, value []byte) error {

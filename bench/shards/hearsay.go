@@ -3,6 +3,7 @@ package shards
 import (
 	"context"
 	"errors"
+	"iter"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -18,18 +19,17 @@ var errMissing = errors.New("the key is missing")
 // startHearsay makes this process the first member, since a map is called by its members.
 func (c *cluster) startHearsay(ctx context.Context, program string) (store, error) {
 	for i := 1; i < c.members; i++ {
-		cmd := exec.Command(program, "-index", strconv.Itoa(i), "-count", strconv.Itoa(c.members), "-data-dir", c.dataDir(i))
-		if _, err := c.start(cmd); err != nil {
+		if _, err := c.start(exec.Command(program, c.memberConfig(i).Args()...)); err != nil {
 			return nil, err
 		}
 	}
 	forming, cancel := context.WithTimeout(ctx, formMax)
 	defer cancel()
-	n, m, err := member.Start(forming, 0, c.members, c.dataDir(0))
+	m, err := member.Start(forming, c.memberConfig(0))
 	if err != nil {
 		return nil, c.explain(err)
 	}
-	c.leave = func() { _ = n.Close() } // the figures have been taken
+	c.leave = func() { _ = m.Node.Close() } // the figures have been taken
 	for _, p := range c.processes {
 		if _, err := p.FirstLine(forming); err != nil {
 			return nil, c.explain(err)
@@ -38,18 +38,21 @@ func (c *cluster) startHearsay(ctx context.Context, program string) (store, erro
 	if err := harness.Sleep(ctx, time.Second); err != nil { // until all have heard that the others have settled
 		return nil, err
 	}
-	return sharded{m}, m.WaitSettled(forming)
+	return sharded{m.Values, m.Add}, nil
 }
 
-// dataDir returns the data directory of a member, which is empty unless the cluster is durable.
-func (c *cluster) dataDir(index int) string {
-	if !c.durable {
-		return ""
+func (c *cluster) memberConfig(index int) member.Config {
+	cfg := member.Config{Index: index, Count: c.members, CacheBytes: c.cacheBytes}
+	if c.durable {
+		cfg.DataDir = filepath.Join(c.dir, "n"+strconv.Itoa(index))
 	}
-	return filepath.Join(c.dir, "n"+strconv.Itoa(index))
+	return cfg
 }
 
-type sharded struct{ m *shard.Map[string] }
+type sharded struct {
+	m   *shard.Map[string]
+	add shard.Op[int64, int64]
+}
 
 func (s sharded) put(ctx context.Context, key, value string) error { return s.m.Put(ctx, key, value) }
 
@@ -69,4 +72,44 @@ func (s sharded) update(ctx context.Context, key string, change func(string) str
 		return change(old), nil
 	})
 	return err
+}
+
+func (s sharded) increment(ctx context.Context, key string) error {
+	_, err := s.add.Call(ctx, key, 1)
+	return err
+}
+
+func (s sharded) putAll(ctx context.Context, values iter.Seq2[string, string]) error {
+	return s.m.PutAll(ctx, values)
+}
+
+func (s sharded) getAll(ctx context.Context, keys []string) (map[string]string, error) {
+	return s.m.GetAll(ctx, keys)
+}
+
+func (s sharded) list(ctx context.Context, prefix string) (map[string]string, error) {
+	values := make(map[string]string)
+	for e, err := range s.m.All(ctx, prefix) {
+		if err != nil {
+			return nil, err
+		}
+		values[e.Key] = e.Value
+	}
+	return values, nil
+}
+
+func (s sharded) watch(ctx context.Context, prefix string, current func(), changed func(key string)) error {
+	isCurrent := false
+	for change, err := range s.m.WatchAll(ctx, prefix) {
+		switch {
+		case err != nil:
+			return err
+		case change.Kind == shard.Current:
+			isCurrent = true
+			current()
+		case isCurrent:
+			changed(change.Entry.Key)
+		}
+	}
+	return nil
 }

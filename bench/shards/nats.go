@@ -2,17 +2,15 @@ package shards
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/pem"
+	"crypto/tls"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
-	"net"
+	"iter"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -36,10 +34,18 @@ cluster {
 }
 `
 
+const (
+	// natsStream is the stream behind the bucket, and natsSubjects begins the subject of each key in it.
+	natsStream   = "KV_bench"
+	natsSubjects = "$KV.bench."
+	// publishWindow is how many writes of a load are in flight. The client stalls at 4,000.
+	publishWindow = 2000
+)
+
 // startNATS starts the servers, and connects to the leader of a new bucket, which saves each write a hop.
 func (c *cluster) startNATS(ctx context.Context, program string) (store, error) {
-	identity := filepath.Join(c.dir, "tls.pem")
-	if err := writeIdentity(identity); err != nil {
+	identity, roots, err := c.writeIdentity()
+	if err != nil {
 		return nil, err
 	}
 	for i := range c.members {
@@ -56,8 +62,8 @@ func (c *cluster) startNATS(ctx context.Context, program string) (store, error) 
 		b.storage = jetstream.FileStorage
 	}
 	server := "0"
-	err := launch.Await(ctx, formMax, 100*time.Millisecond, func() error {
-		conn, err := nats.Connect("tls://127.0.0.1:422"+server, nats.RootCAs(identity), nats.NoReconnect())
+	err = launch.Await(ctx, formMax, 100*time.Millisecond, func() error {
+		conn, err := nats.Connect("tls://127.0.0.1:422"+server, nats.Secure(&tls.Config{RootCAs: roots}), nats.NoReconnect())
 		if err != nil {
 			return err
 		}
@@ -78,27 +84,9 @@ func (c *cluster) startNATS(ctx context.Context, program string) (store, error) 
 	return &b, nil
 }
 
-// writeIdentity writes a self-signed certificate for all servers, and its key.
-func writeIdentity(file string) error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
-	}
-	template := &x509.Certificate{
-		NotAfter: time.Now().Add(24 * time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	}
-	cert, errCert := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	secret, errKey := x509.MarshalPKCS8PrivateKey(key)
-	if err := errors.Join(errCert, errKey); err != nil {
-		return err
-	}
-	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
-	return os.WriteFile(file, append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})...), 0o600)
-}
-
 type bucket struct {
 	storage jetstream.StorageType
+	js      jetstream.JetStream
 	kv      jetstream.KeyValue
 }
 
@@ -106,15 +94,15 @@ type bucket struct {
 func (b *bucket) open(ctx context.Context, conn *nats.Conn) (leader string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // servers without a leader do not respond
 	defer cancel()
-	js, err := jetstream.New(conn)
+	b.js, err = jetstream.New(conn)
 	if err != nil {
 		return "", err
 	}
-	b.kv, err = js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "bench", Replicas: copies, Storage: b.storage})
+	b.kv, err = b.js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "bench", Replicas: copies, Storage: b.storage})
 	if err != nil {
 		return "", err
 	}
-	stream, err := js.Stream(ctx, "KV_bench")
+	stream, err := b.js.Stream(ctx, natsStream)
 	if err != nil {
 		return "", err
 	}
@@ -149,4 +137,82 @@ func (b *bucket) update(ctx context.Context, key string, change func(string) str
 			return err
 		}
 	}
+}
+
+// putAll publishes to the bucket's stream, since a bucket has no asynchronous writes.
+func (b *bucket) putAll(ctx context.Context, values iter.Seq2[string, string]) error {
+	var inFlight []jetstream.PubAckFuture
+	awaitAllBut := func(rest int) error {
+		for ; len(inFlight) > rest; inFlight = inFlight[1:] {
+			select {
+			case <-inFlight[0].Ok():
+			case err := <-inFlight[0].Err():
+				return err
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+		return nil
+	}
+	for key, value := range values {
+		ack, err := b.js.PublishAsync(natsSubjects+key, []byte(value))
+		if err != nil {
+			return err
+		}
+		inFlight = append(inFlight, ack)
+		if err := awaitAllBut(publishWindow); err != nil {
+			return err
+		}
+	}
+	return awaitAllBut(0)
+}
+
+// getAll makes one direct request to the bucket's stream, which the client has no call for. Keys may have wildcards.
+func (b *bucket) getAll(ctx context.Context, keys []string) (map[string]string, error) {
+	subjects := generate(len(keys), func(i int) string { return natsSubjects + keys[i] })
+	request, err := json.Marshal(map[string][]string{"multi_last": subjects})
+	if err != nil {
+		return nil, err
+	}
+	conn := b.js.Conn()
+	responses, err := conn.SubscribeSync(conn.NewInbox())
+	if err != nil {
+		return nil, err
+	}
+	defer responses.Unsubscribe() //nolint:errcheck // the next call would fail, too
+	if err := conn.PublishRequest("$JS.API.DIRECT.GET."+natsStream, responses.Subject, request); err != nil {
+		return nil, err
+	}
+	values := make(map[string]string, len(keys))
+	for {
+		msg, err := responses.NextMsgWithContext(ctx)
+		if err != nil {
+			return nil, err
+		}
+		switch status := msg.Header.Get("Status"); status {
+		case "":
+			values[strings.TrimPrefix(msg.Header.Get(jetstream.SubjectHeader), natsSubjects)] = string(msg.Data)
+		case "204": // the end of the batch
+			return values, nil
+		default:
+			return nil, fmt.Errorf("status %s: %s", status, msg.Header.Get("Description"))
+		}
+	}
+}
+
+// list is cheaper than the bucket's own listing, which creates a consumer.
+func (b *bucket) list(ctx context.Context, prefix string) (map[string]string, error) {
+	return b.getAll(ctx, []string{prefix + ">"})
+}
+
+func (b *bucket) watch(ctx context.Context, prefix string, current func(), changed func(key string)) error {
+	w, err := b.kv.Watch(ctx, prefix+">", jetstream.UpdatesOnly())
+	if err != nil {
+		return err
+	}
+	current()
+	for e := range w.Updates() { // closed when ctx ends
+		changed(e.Key())
+	}
+	return nil
 }

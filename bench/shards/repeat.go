@@ -9,11 +9,11 @@ import (
 )
 
 // repeat lets several callers make one call after another for some time, and returns how long each call took. Each
-// caller has keys of its own, so that no update meets a conflict.
-func repeat(callers int, keys []string, hold time.Duration, call func(key string) error) (times []time.Duration, took time.Duration, err error) {
+// caller has keys, or batches of keys, of its own, so that no update meets a conflict.
+func repeat[K any](callers int, keys []K, hold time.Duration, call func(key K) error) (times []time.Duration, took time.Duration, err error) {
 	each := len(keys) / callers
 	if each == 0 {
-		return nil, 0, fmt.Errorf("%d keys are too few for %d callers", len(keys), callers)
+		return nil, 0, fmt.Errorf("%d keys or batches are too few for %d callers", len(keys), callers)
 	}
 	all, began := make([][]time.Duration, callers), time.Now()
 	err = benchcluster.Together(callers, func(caller int) error {

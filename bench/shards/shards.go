@@ -1,5 +1,7 @@
-// Package shards measures a map of package shard beside a bucket of NATS JetStream. Both keep three copies, in
-// memory or on disk, and encrypt all traffic.
+// Package shards measures a map of package shard beside a bucket of NATS JetStream, and beside a primary of Valkey with
+// two replicas. All keep three copies, in memory or on disk, and encrypt all traffic.
+//
+// Each case of the workload has a file with its measurements, and each system has a file with its adapter.
 package shards
 
 import (
@@ -8,30 +10,37 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"iter"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/command/benchcluster"
 	"github.com/hearsay-gossip/hearsay/internal/lab/harness"
 	"github.com/hearsay-gossip/hearsay/internal/lab/launch"
 )
 
 const (
-	// formMax is how long a cluster may take to form.
-	formMax = time.Minute
 	// copies is the number of copies of each key, and so the size of the smallest cluster.
 	copies = 3
 	// membersMax is the size of the largest cluster, since a NATS server's number is the last digit of its ports.
 	membersMax = 10
-	// fillers is the number of callers that write the keys before a measurement.
-	fillers = 16
 )
 
-// store is a replicated map, as its callers see it.
+// batchStore is a replicated map, as callers with many keys see it.
+type batchStore interface {
+	// putAll returns when two copies have all the values.
+	putAll(ctx context.Context, values iter.Seq2[string, string]) error
+	// getAll returns the values of those keys that exist.
+	getAll(ctx context.Context, keys []string) (map[string]string, error)
+	// list returns the keys that begin with a prefix, with their values. The prefix ends with a dot.
+	list(ctx context.Context, prefix string) (map[string]string, error)
+}
+
+// store is a replicated map that also has calls for single keys.
 type store interface {
+	batchStore
 	put(ctx context.Context, key, value string) error
 	// get fails if the key is missing.
 	get(ctx context.Context, key string) (string, error)
@@ -40,159 +49,124 @@ type store interface {
 }
 
 type settings struct {
-	nats, member string
-	durable      bool
-	operations   []string
-	callers      []int
-	keys, size   int
-	hold         time.Duration
+	nats, valkey, member, agent string // programs
+	durable                     bool
+	operations                  []string
+	callers, loads              []int
+	keys, size                  int
+	cacheMiB                    int64
+	hold                        time.Duration
 }
 
-// Workload measures the rate and the latency of puts, gets and updates.
+// Workload measures the rate, the latency and the CPU time of a map's calls, and its memory.
 func Workload() harness.Workload {
-	s := &settings{callers: []int{1, 64}, operations: operations()}
+	s := &settings{callers: []int{1, 64}, loads: []int{100_000, 1_000_000}, operations: operations()}
 	return harness.Workload{
-		Name: "shards", About: "a sharded map beside NATS JetStream: rate and latency of Put, Get and Update",
-		Systems: []string{"hearsay", "nats"}, Nodes: []int{3, 6}, Runs: 3, Isolated: true,
-		Flags: func(flags *flag.FlagSet) {
-			flags.StringVar(&s.nats, "nats", "nats-server", "the `file` of the NATS server")
-			flags.StringVar(&s.member, "member", "", "the `file` of the program node/shard (default: build it)")
-			flags.BoolVar(&s.durable, "durable", false, "keep the data in the temporary directory, and sync every write")
-			flags.Func("operations", "some of Put,Get,Update (default all)", s.setOperations)
-			harness.Numbers(flags, &s.callers, "callers", "concurrent callers", 1)
-			flags.IntVar(&s.keys, "keys", 4096, "number of keys")
-			flags.IntVar(&s.size, "size", 100, "`bytes` of a value")
-			flags.DurationVar(&s.hold, "hold", time.Second, "for how long each operation is measured")
-		},
-		Build: func(ctx context.Context, j harness.Job) (err error) {
-			if j.System == "hearsay" && s.member == "" {
-				_, err = harness.Output(exec.CommandContext(ctx, "go", "build", "-o", j.Program, "./node/shard"))
-			}
-			return err
-		},
-		Measure: s.measure,
+		Name: "shards", About: "a sharded map beside NATS JetStream and Valkey: rate, latency, CPU time and memory",
+		Systems: []string{"hearsay", "nats", "valkey", "agents", "groupcache"}, Cases: []string{"calls", "batches", "full", "near"},
+		Nodes: []int{3, 6}, Runs: 3, Isolated: true,
+		Flags: s.flags, Jobs: jobs, Build: s.build, Measure: s.measure,
 	}
 }
 
-// operations returns the names of all operations that can be measured.
-func operations() []string { return []string{"Put", "Get", "Update"} }
-
-func (s *settings) setOperations(list string) error {
-	s.operations = strings.Split(list, ",")
-	for _, name := range s.operations {
-		if !slices.Contains(operations(), name) {
-			return fmt.Errorf("want some of %s", strings.Join(operations(), ","))
-		}
-	}
-	return nil
+func (s *settings) flags(flags *flag.FlagSet) {
+	flags.StringVar(&s.nats, "nats", "nats-server", "the `file` of the NATS server")
+	flags.StringVar(&s.valkey, "valkey", "valkey-server", "the `file` of the Valkey server")
+	flags.StringVar(&s.member, "member", "", "the `file` of the program node/shard (default: build it)")
+	flags.StringVar(&s.agent, "program", "", "the `file` of hearsay for the agents (default: that of this checkout)")
+	flags.BoolVar(&s.durable, "durable", false, "calls, batches: keep the data in the temporary directory, and sync every write")
+	flags.Func("operations", "calls: some of "+strings.Join(operations(), ",")+" (default all)", s.setOperations)
+	harness.Numbers(flags, &s.callers, "callers", "concurrent callers", 1)
+	harness.Numbers(flags, &s.loads, "loads", "batches: ascending numbers of keys to which the map grows", batchKeys)
+	flags.IntVar(&s.keys, "keys", 4096, "calls, near: number of keys")
+	flags.IntVar(&s.size, "size", 100, "`bytes` of a value")
+	flags.Int64Var(&s.cacheMiB, "cache", 128, "full, near: the memory limit of each member, in `MiB`")
+	flags.DurationVar(&s.hold, "hold", time.Second, "for how long each operation is measured")
 }
 
-func (s *settings) measure(ctx context.Context, j harness.Job, f *harness.Figures) (err error) {
-	if s.size < 1 || s.hold <= 0 || s.keys < 1 {
-		return errors.New("-keys, -size and -hold must be above 0")
+// jobs leaves out the systems that lack what a case measures. Only the case calls varies the number of members.
+func jobs(p harness.Plan) (all []harness.Job) {
+	systemsOf := map[string][]string{
+		"calls":   {"hearsay", "nats", "valkey"},
+		"batches": {"hearsay", "nats", "valkey", "agents"},
+		"full":    {"hearsay", "valkey"},
+		"near":    {"hearsay", "groupcache"},
 	}
-	if j.Nodes < copies || j.Nodes > membersMax {
-		return fmt.Errorf("-nodes must be from %d to %d", copies, membersMax)
-	}
-	c := cluster{members: j.Nodes, durable: s.durable}
-	if c.dir, err = os.MkdirTemp("", "shards"); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, c.close()) }()
-	var m store
-	if j.System == "nats" {
-		m, err = c.startNATS(ctx, s.nats)
-	} else {
-		m, err = c.startHearsay(ctx, cmp.Or(s.member, j.Program))
-	}
-	if err != nil {
-		return err
-	}
-	return s.load(ctx, m, f)
-}
-
-// load writes all keys, and then measures each operation with each number of callers.
-func (s *settings) load(ctx context.Context, m store, f *harness.Figures) error {
-	value := "a" + strings.Repeat("x", s.size-1)
-	put := func(key string) error { return m.put(ctx, key, value) }
-	get := func(key string) error {
-		got, err := m.get(ctx, key)
-		if err == nil && len(got) != len(value) {
-			return fmt.Errorf("the value has %d bytes, want %d", len(got), len(value))
+	for _, name := range p.Cases {
+		one := p
+		one.Cases = []string{name}
+		if name != "calls" {
+			one.Nodes = []int{copies}
 		}
-		return err
+		all = append(all, one.Jobs()...)
 	}
-	update := func(key string) error {
-		return m.update(ctx, key, func(old string) string { return old[1:] + old[:1] })
-	}
-	keys := make([]string, s.keys)
-	for i := range keys {
-		keys[i] = fmt.Sprint("key-", i)
-	}
-	if err := fill(keys, put); err != nil {
-		return fmt.Errorf("fill the map: %w", err)
-	}
-	calls := map[string]func(key string) error{"Put": put, "Get": get, "Update": update}
-	for _, callers := range s.callers {
-		for _, op := range s.operations {
-			times, took, err := repeat(callers, keys, s.hold, calls[op])
-			if err != nil {
-				return fmt.Errorf("%s: %w", op, err)
-			}
-			name := fmt.Sprintf("%s, %d at a time: ", op, callers)
-			f.Add(name+"rate", "/s", harness.Per(len(times), took.Seconds()))
-			f.Add(name+"median", "µs", micros(harness.Quantile(times, len(times), 0.5, 0)))
-			f.Add(name+"p99", "µs", micros(harness.Quantile(times, len(times), 0.99, 0)))
-		}
-	}
-	return nil
-}
-
-// fill writes each key once. Its callers run concurrently, so that durable writes share their syncs.
-func fill(keys []string, put func(key string) error) error {
-	return benchcluster.Together(fillers, func(caller int) error {
-		for i := caller; i < len(keys); i += fillers {
-			if err := put(keys[i]); err != nil {
-				return err
-			}
-		}
-		return nil
+	return slices.DeleteFunc(all, func(j harness.Job) bool {
+		isTooLarge := j.System == "valkey" && j.Nodes > copies // further replicas would keep further copies
+		return isTooLarge || !slices.Contains(systemsOf[j.Case], j.System)
 	})
 }
 
-func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
-
-// cluster describes the processes of a measurement, and has what it must clean up.
-type cluster struct {
-	members   int
-	durable   bool
-	dir       string
-	processes []*launch.Process
-	leave     func() // ends the caller's own part; may be nil
-}
-
-func (c *cluster) start(cmd *exec.Cmd) (*launch.Process, error) {
-	p, err := launch.Start(cmd)
-	if err == nil {
-		c.processes = append(c.processes, p)
-	}
-	return p, err
-}
-
-// explain adds what the processes have logged to an error.
-func (c *cluster) explain(err error) error {
-	for _, p := range c.processes {
-		err = fmt.Errorf("%w\n%s", err, &p.Stderr)
+func (s *settings) build(ctx context.Context, j harness.Job) (err error) {
+	switch {
+	case j.System == "hearsay" && s.member == "":
+		_, err = harness.Output(exec.CommandContext(ctx, "go", "build", "-o", j.Program, "./node/shard"))
+	case j.System == "agents" && s.agent == "":
+		err = launch.Build(ctx, "..", j.Program)
 	}
 	return err
 }
 
-func (c *cluster) close() error {
-	if c.leave != nil {
-		c.leave()
+func (s *settings) measure(ctx context.Context, j harness.Job, f *harness.Figures) (err error) {
+	if s.size < 1 || s.hold <= 0 || s.keys < 1 || s.cacheMiB < 1 {
+		return errors.New("-keys, -size, -cache and -hold must be above 0")
 	}
-	for _, p := range c.processes {
-		p.Kill()
+	if j.Nodes < copies || j.Nodes > membersMax {
+		return fmt.Errorf("-nodes must be from %d to %d", copies, membersMax)
 	}
-	return os.RemoveAll(c.dir)
+	c := &cluster{members: j.Nodes}
+	if j.Case == "full" || j.Case == "near" {
+		c.cacheBytes = s.cacheMiB << 20
+	} else {
+		c.durable = s.durable
+	}
+	if c.dir, err = os.MkdirTemp("", "shards"); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.close()) }()
+	t := trial{settings: s, cluster: c, figures: f, value: "a" + strings.Repeat("x", s.size-1)}
+	return t.run(ctx, j)
+}
+
+// run starts the system of a job, and measures its case.
+func (t *trial) run(ctx context.Context, j harness.Job) (err error) {
+	var m store
+	switch j.System {
+	case "groupcache":
+		return t.nearReads(ctx, newGroupcache(t.value, t.cluster.cacheBytes))
+	case "agents":
+		overHTTP, err := t.cluster.startAgents(ctx, cmp.Or(t.agent, j.Program))
+		if err != nil {
+			return err
+		}
+		return t.batches(ctx, overHTTP)
+	case "nats":
+		m, err = t.cluster.startNATS(ctx, t.nats)
+	case "valkey":
+		m, err = t.cluster.startValkey(ctx, t.valkey)
+	default:
+		m, err = t.cluster.startHearsay(ctx, cmp.Or(t.member, j.Program))
+	}
+	if err != nil {
+		return err
+	}
+	switch j.Case {
+	case "batches":
+		return t.batches(ctx, m)
+	case "full":
+		return t.fullCache(ctx, m)
+	case "near":
+		return t.nearCache(ctx, m)
+	default:
+		return t.calls(ctx, m)
+	}
 }

@@ -11,15 +11,17 @@ import (
 )
 
 func main() {
-	index := flag.Int("index", 0, "the number of this member")
-	count := flag.Int("count", 3, "the number of members")
-	dataDir := flag.String("data-dir", "", "the `directory` for this member's files; without one, the map is in memory")
+	var c member.Config
+	flag.IntVar(&c.Index, "index", 0, "the number of this member")
+	flag.IntVar(&c.Count, "count", 3, "the number of members")
+	flag.StringVar(&c.DataDir, "data-dir", "", "the `directory` for this member's files; without one, the map is in memory")
+	flag.Int64Var(&c.CacheBytes, "cache-bytes", 0, "make the map a cache with this limit")
 	flag.Parse()
-	n, _, err := member.Start(context.Background(), *index, *count, *dataDir)
+	m, err := member.Start(context.Background(), c)
 	if err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println("settled")
-	<-n.Done()
-	log.Fatal(n.Err())
+	<-m.Node.Done()
+	log.Fatal(m.Node.Err())
 }
