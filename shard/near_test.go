@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -170,4 +171,13 @@ func TestNearTTLNeedsACache(t *testing.T) {
 			}
 		}
 	})
+}
+
+func BenchmarkNearGet(b *testing.B) {
+	maps := benchMaps(b, shard.Options[string]{Cache: true, NearTTL: time.Hour})
+	fillMaps(b, maps, *benchKeys)
+	spread(b, maps, 64, len(maps)**benchKeys, func(m *shard.Map[string], i int) error {
+		return benchGet(b.Context(), m, strconv.Itoa(i/len(maps)))
+	})
+	timeCall(b, "Get", maps, benchGet)
 }
