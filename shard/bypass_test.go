@@ -363,3 +363,72 @@ func TestCallerOutlastsTheCancellationOfTheLoadThatItHasJoined(t *testing.T) {
 		}
 	})
 }
+
+func TestKeyThatIsAlwaysBeingWrittenIsNoReasonToBypassTheCache(t *testing.T) {
+	withCluster(t, hearsaytest.Options{Nodes: 3, Latency: 10 * time.Millisecond}, newSource("v", 0).cache(3), func(t *testing.T, f *fleet) {
+		key, end := f.keyAt(1), time.Now().Add(3*time.Second)
+		together(numbers(9), func(i int) {
+			time.Sleep(time.Duration(i) * 3 * time.Millisecond)
+			for i < 8 && time.Now().Before(end) {
+				f.put(1, key, "v")
+			}
+			if i == 8 {
+				_, _ = getWithin(time.Millisecond, f.at(0), key)
+				time.Sleep(2 * time.Second)
+				f.expect(0, key, "v")
+			}
+		})
+		if f.bypasses() > 0 {
+			t.Error("a read has bypassed the cache")
+		}
+	})
+}
+
+func TestCallerThatWillNotLoadKeepsNobodyWaiting(t *testing.T) {
+	db := newSource("v", time.Second)
+	withCluster(t, hearsaytest.Options{Nodes: 2, Latency: 10 * time.Millisecond}, shard.Options[string]{Cache: true}, func(t *testing.T, f *fleet) {
+		key, first, second := f.keyAt(1), f.connect(db.cache(3)), f.connect(db.cache(3))
+		time.Sleep(time.Second)
+		_, err := getWithin(15*time.Millisecond, first, key)
+		wantError(t, err, context.DeadlineExceeded, false)
+		if got, err := getWithin(2*time.Second, second, key); got != "v" {
+			t.Errorf("after a caller has given up: got %q and %v", got, err)
+		}
+
+		f.remove(0, key)
+		go func() { _, _ = getWithin(time.Minute, first, key) }()
+		time.Sleep(100 * time.Millisecond)
+		time.AfterFunc(100*time.Millisecond, func() { _ = first.Close(t.Context()) })
+		if got, err := getWithin(2*time.Second, second, key); got != "v" {
+			t.Errorf("after a caller has closed the map: got %q and %v", got, err)
+		}
+	})
+}
+
+func TestWriteFindsALoadedValueThatExpiresAtOnce(t *testing.T) {
+	db := newSource("v", 0)
+	withCluster(t, hearsaytest.Options{Nodes: 2, Latency: 10 * time.Millisecond}, db.cache(2), func(t *testing.T, f *fleet) {
+		key := f.keyAt(1)
+		for _, terms := range []shard.Terms{{TTL: time.Microsecond}, {Expires: time.Now().Add(-time.Hour)}} {
+			m, before := f.at(0).On(terms), db.queries.Load()
+			updated, errUpdate := m.Update(t.Context(), key, adding("w"))
+			added, errOp := m.Op("add", func(e *shard.Edit[string], _ string) (string, error) { return e.Value, nil }).Call(t.Context(), key, "w")
+			if updated != "v w" || added != "v w" || db.queries.Load() != before+2 {
+				t.Errorf("%+v: got %q, %q and %v, with %d queries", terms, updated, added, errors.Join(errUpdate, errOp), db.queries.Load()-before)
+			}
+			f.remove(0, key)
+		}
+	})
+}
+
+func TestLoadsOfUpdatesThatHaveLinedUpAreLimitedToo(t *testing.T) {
+	db := newSource("v", 30*time.Second)
+	withFleet(t, 1, db.cache(1), func(t *testing.T, f *fleet) {
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		together(numbers(200), func(i int) { _, _ = f.at(0).Update(ctx, fmt.Sprint(i/2), adding("w")) })
+		if time.Sleep(time.Second); db.running.Load() != 64 {
+			t.Errorf("%d loads are running", db.running.Load())
+		}
+	})
+}

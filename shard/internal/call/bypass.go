@@ -15,10 +15,10 @@ import (
 // If a cache cannot answer a read, a caller that has Load runs it, and stores nothing.
 //
 // A late response does not show that, since the owner may be loading the key from a slow source. A caller that has waited for some time
-// therefore starts a probe of the shard, which the owner answers at once. The cache cannot answer if the owner has answered nothing at
-// all for a second, or has turned the probe away for as long. It does that while it waits for other members, to claim the shard or to
-// commit a change. A probe outlasts its caller, so this also works if all callers have deadlines of less than a second. It goes on until
-// the shard can be read again, and no read waits meanwhile.
+// therefore starts a probe of the shard, which is a read that loads nothing. The cache cannot answer if the owner has answered nothing at
+// all for a second, or if the probe too is unanswered at the end of that second. That is so while the owner waits for other members, to claim
+// the shard or to commit a change. A probe outlasts its caller, so this also works if all callers have deadlines of less than a second. It
+// goes on until the shard can be read again, and no read waits meanwhile.
 
 const (
 	// ownerPatience is how long a read waits for a cache that does not work. It exceeds the round trip between regions, with a retransmission.
@@ -44,12 +44,6 @@ func (c *Caller) fallbackOfReads() fallback {
 	return waitForOwner
 }
 
-// probe is the state of the probe of a shard.
-type probe struct {
-	isRunning    atomic.Bool
-	refusedSince atomic.Int64 // 0 unless the running probe has been turned away
-}
-
 // cannotAnswer reports whether a read should bypass the cache.
 func (c *Caller) cannotAnswer(get *message.Request, now time.Duration) bool {
 	view := c.Roster.View()
@@ -60,8 +54,8 @@ func (c *Caller) cannotAnswer(get *message.Request, now time.Duration) bool {
 	if run == 0 {
 		return since >= 0 // a map that has just been opened is about to find its owners
 	}
-	refusedSince := time.Duration(c.shards[get.Shard].probe.refusedSince.Load())
-	if refusedSince != 0 && refusedSince <= since {
+	doubted := time.Duration(c.shards[get.Shard].doubted.Load())
+	if doubted != 0 && doubted <= since {
 		return true
 	}
 	if owner := view.Peers[run]; owner == nil || !owner.SeemsDown(since) {
@@ -73,34 +67,31 @@ func (c *Caller) cannotAnswer(get *message.Request, now time.Duration) bool {
 
 // doubt starts the probe of a shard, unless that is running. A read that began at some time has not been answered.
 func (c *Caller) doubt(get *message.Request, began time.Duration) {
-	p := &c.shards[get.Shard].probe
-	if !c.Roster.View().IsCache || p.isRunning.Load() || !p.isRunning.CompareAndSwap(false, true) {
+	doubted := &c.shards[get.Shard].doubted
+	if !c.Roster.View().IsCache || doubted.Load() != 0 {
 		return
 	}
-	q := &message.Request{Op: message.Get, Key: get.Key, Shard: get.Shard}
-	since := max(began, c.now()-probeAfter) // until then, the owner may have been loading the key
+	since := max(began, c.now()-probeAfter, 1) // until then, the owner may have been loading the key
+	if !doubted.CompareAndSwap(0, int64(since)) {
+		return
+	}
+	// A watch for a version that the key does not have is answered like a Get, but counts neither as a hit nor as a miss.
+	q := &message.Request{Op: message.Watch, Key: get.Key, Shard: get.Shard, Version: message.UnstoredTag()}
 	go func() {
-		defer p.isRunning.Store(false)
-		defer p.refusedSince.Store(0)
-		for pause := pace.Backoff(0); c.ctx.Err() == nil && c.Roster.View().Owner(q.Shard) != 0; pause.Wait(c.ctx, nil) {
-			switch c.inquire(q, max(since, c.now()-probeAfter)) {
-			case message.Moved:
-				p.refusedSince.CompareAndSwap(0, int64(max(since, 1)))
-			case message.Interrupted:
-			default:
-				return
-			}
+		defer doubted.Store(0)
+		var pause pace.Backoff
+		for !c.probe(q, max(since, c.now()-probeAfter)) {
+			pause.Wait(c.ctx, nil)
 		}
 	}()
 }
 
-// inquire makes one attempt of a probe. An owner of release 0.12 gets a Get that loads nothing.
-func (c *Caller) inquire(q *message.Request, since time.Duration) message.Status {
+// probe makes one attempt of a probe, and reports whether that is over.
+func (c *Caller) probe(q *message.Request, since time.Duration) (isOver bool) {
 	view := c.Roster.View()
 	run := view.Owner(q.Shard)
-	q.Flags = 0
-	if takesSpans(view, run) {
-		q.Flags = message.Inquires
+	if run == 0 || c.ctx.Err() != nil {
+		return true
 	}
 	owner := view.Peers[run]
 	if owner != nil {
@@ -110,7 +101,7 @@ func (c *Caller) inquire(q *message.Request, since time.Duration) message.Status
 	if r.Status == message.OK && owner != nil && owner.HasRefused() {
 		owner.IgnoreRefusals()
 	}
-	return r.Status
+	return isFinal(&r)
 }
 
 // attemptRead is [Caller.attempt] for a request with reads that may bypass the cache, which began at some time. It gives up as soon as the

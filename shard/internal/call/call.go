@@ -64,9 +64,12 @@ type Caller struct {
 
 	abandoned link.Abandoned // at this member; see [Caller.abandonedAt]
 
-	writing  atomic.Int64 // calls that have a client session
+	writing  atomic.Int64 // calls that have a client session, and loads for other owners
 	isEnding atomic.Bool  // no further write begins
 	idle     pace.Signal  // that writing has fallen to 0 since
+
+	lending    context.Context // ends when the loads for other owners are to be given back
+	endLending context.CancelFunc
 }
 
 // shard is what a caller remembers of one shard.
@@ -77,7 +80,7 @@ type shard struct {
 	updates  map[string]*updates
 	feeds    map[string]*feed
 	bypasses map[string]*bypasses
-	probe    probe // it needs no lock
+	doubted  atomic.Int64 // since when reads have been unanswered, while a probe runs; otherwise 0
 
 	abandoned map[string]int64 // the size of the abandoned writes of each key that are unanswered
 }
@@ -99,6 +102,7 @@ var errNoHolder = fmt.Errorf("%w: no member holds the map", ErrUnavailable)
 // New returns a caller that works until ctx ends.
 func New(ctx context.Context, cfg Config) *Caller {
 	c := &Caller{Config: cfg, counts: counts{origin: time.Now()}, ctx: ctx, shards: make([]shard, len(cfg.Roster.View().Homes))}
+	c.lending, c.endLending = context.WithCancel(ctx)
 	if cfg.NearTTL > 0 {
 		c.near = newNearCache(cfg.NearTTL, cfg.Room)
 		go c.reportNearReads()
@@ -106,9 +110,11 @@ func New(ctx context.Context, cfg Config) *Caller {
 	return c
 }
 
-// Drain refuses further writes, and waits for those in progress until ctx ends.
+// Drain refuses further writes, and waits for those in progress until ctx ends. It cancels the loads for other owners, and
+// tells those, so that their other callers need not wait.
 func (c *Caller) Drain(ctx context.Context) {
 	c.isEnding.Store(true)
+	c.endLending()
 	c.idle.Await(ctx, c.ctx.Done(), func() bool { return c.writing.Load() == 0 })
 }
 
@@ -243,6 +249,7 @@ func (c *Caller) retry(ctx context.Context, q *message.Request, fallback fallbac
 	began := time.Now()
 	var pause pace.Backoff
 	var owner *roster.Peer
+	loads := 0
 	for waited := time.Duration(0); ; waited = time.Since(began) {
 		view := c.Roster.View()
 		isUnheld := c.Holder == nil && !view.Any(place.Between(place.Greeting, place.Leaving))
@@ -299,9 +306,11 @@ func (c *Caller) retry(ctx context.Context, q *message.Request, fallback fallbac
 			c.doubt(q, began.Sub(c.origin))
 		}
 		if r.Status == message.MustLoad {
-			if err := c.loadForWrite(ctx, q); err != nil {
+			loads++
+			if err := c.loadForWrite(ctx, q, loads); err != nil {
 				return message.Response{}, uncertain, err
 			}
+			continue
 		}
 		pause.Wait(ctx, c.ctx.Done())
 	}

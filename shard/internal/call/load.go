@@ -20,6 +20,9 @@ import (
 // since they are the nearest to their results.
 const abandonedLoadsMax = 64
 
+// loadsPerWriteMax is how often a write loads its key before it fails. Only a key that is deleted or evicted at once needs a second load.
+const loadsPerWriteMax = 8
+
 var errLoadCanceled = errors.New("nobody waits for the load")
 
 // loader has the loads that run at this member, whether for its own shards or for other owners.
@@ -135,10 +138,12 @@ func (c *Caller) giveUp(view *roster.View, get *message.Request) {
 func (c *Caller) loadForOwner(ctx context.Context, get *message.Request, token string) (message.Response, error) {
 	number, _ := strconv.ParseUint(token, 10, 64) // the owner ignores a wrong one
 	results := make(chan message.Response, 2)
+	c.writing.Add(1)
 	f := c.Fetch(get, number, func(fill *message.Request) {
 		own := message.Unstored(fill)
 		impatient := time.AfterFunc(ownerPatience, func() { results <- own })
 		go func() {
+			defer c.endWrite()
 			defer impatient.Stop()
 			if r, isSent := c.sendFill(fill); isSent && r.Status == message.OK {
 				results <- r
@@ -147,9 +152,11 @@ func (c *Caller) loadForOwner(ctx context.Context, get *message.Request, token s
 			}
 		}()
 	})
+	stop := context.AfterFunc(c.lending, f.Cancel)
+	context.AfterFunc(f.ctx, func() { stop() })
 	select {
 	case r := <-results:
-		if c.ctx.Err() != nil {
+		if r.Status != message.OK && c.lending.Err() != nil {
 			return message.Response{}, ErrClosed
 		}
 		return r, errorOf(&r)
@@ -177,9 +184,17 @@ func (c *Caller) sendFill(fill *message.Request) (_ message.Response, isSent boo
 }
 
 // loadForWrite has the key of a write loaded, whose owner has answered MustLoad. If the source lacks the key, the write then goes
-// ahead without it.
-func (c *Caller) loadForWrite(ctx context.Context, q *message.Request) error {
-	e, err := c.read(ctx, new(c.requestToGet(q.Key, q.Expiry)))
+// ahead without it. attempt counts the loads for the write from 1.
+func (c *Caller) loadForWrite(ctx context.Context, q *message.Request, attempt int) error {
+	if attempt > loadsPerWriteMax {
+		return fmt.Errorf("%w: it was deleted or evicted after each of %d loads", ErrUnavailable, loadsPerWriteMax)
+	}
+	if q.Op == message.Lock {
+		var cancel context.CancelFunc
+		ctx, cancel = c.shards[q.Shard].whileLinedUp(ctx, q.Key)
+		defer cancel()
+	}
+	e, err := c.read(ctx, new(c.requestToGetForWrite(q.Key, q.Expiry)))
 	if err != nil {
 		return err
 	}
@@ -187,6 +202,15 @@ func (c *Caller) loadForWrite(ctx context.Context, q *message.Request) error {
 		q.Flags &^= message.Loads | message.CanLoad
 	}
 	return checkLoaded(e)
+}
+
+// requestToGetForWrite returns the read from which a write starts.
+func (c *Caller) requestToGetForWrite(key string, expiry message.Expiry) message.Request {
+	q := c.requestToGet(key, expiry)
+	if view := c.Roster.View(); view.IsCache && takesSpans(view, view.Owner(q.Shard)) {
+		q.Flags |= message.ForWrite
+	}
+	return q
 }
 
 // checkLoaded fails for an entry from which no write can start, because the cache cannot store it.

@@ -35,7 +35,7 @@ type nearCache struct {
 	seed maphash.Seed
 
 	byKey  sync.Map                   // of *nearCopy; changed only under mu
-	used   atomic.Pointer[nearCopy]   // the top of a stack of the copies that have been read since the owners last heard
+	used   atomic.Pointer[nearUse]    // the top of a stack of the copies that have been read since the owners last heard
 	writes [nearStripes]atomic.Uint64 // that have ended, by the hash of the key; changed only under mu
 
 	mu    sync.Mutex
@@ -47,9 +47,14 @@ type nearCopy struct {
 	entry        message.Entry
 	began, until time.Duration
 	place        *list.Element
+	use          *nearUse
+}
 
-	isUsed atomic.Bool // it is on the stack
-	below  *nearCopy
+// nearUse is the part of a copy that may outlast it on the stack, and so has no value.
+type nearUse struct {
+	key       string
+	isStacked atomic.Bool
+	below     *nearUse
 }
 
 func (c *nearCopy) size() int64 {
@@ -75,10 +80,10 @@ func (n *nearCache) get(key string, now time.Duration) *message.Entry {
 	if c == nil || now >= c.until {
 		return nil
 	}
-	if !c.isUsed.Load() && c.isUsed.CompareAndSwap(false, true) {
-		c.below = n.used.Load()
-		for !n.used.CompareAndSwap(c.below, c) {
-			c.below = n.used.Load()
+	if use := c.use; !use.isStacked.Load() && use.isStacked.CompareAndSwap(false, true) {
+		use.below = n.used.Load()
+		for !n.used.CompareAndSwap(use.below, use) {
+			use.below = n.used.Load()
 		}
 	}
 	return &c.entry
@@ -115,6 +120,7 @@ func (n *nearCache) keep(read nearRead, e message.Entry, now time.Duration) {
 	}
 	// The strings may be parts of larger ones.
 	c.entry.Key, c.entry.Value, c.entry.Tag = strings.Clone(e.Key), strings.Clone(e.Value), strings.Clone(e.Tag)
+	c.use = &nearUse{key: c.entry.Key}
 
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -188,11 +194,11 @@ func (n *nearCache) dropAll(prefix string) {
 
 // review frees the memory of expired copies, and returns the keys whose copies have been read since its last call.
 func (n *nearCache) review(now time.Duration) (used []string) {
-	for c := n.used.Swap(nil); c != nil; {
-		below := c.below
-		c.below = nil
-		c.isUsed.Store(false)
-		used, c = append(used, c.entry.Key), below
+	for use := n.used.Swap(nil); use != nil; {
+		below := use.below
+		use.below = nil
+		use.isStacked.Store(false)
+		used, use = append(used, use.key), below
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

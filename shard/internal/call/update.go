@@ -36,6 +36,8 @@ type updates struct {
 	isRunning bool // a goroutine locks the key for those in line
 	line      []*updater
 	grown     chan struct{} // signals that the line has grown
+	// cancelLoad ends the last load of the key for those in line; it may be nil.
+	cancelLoad context.CancelFunc
 }
 
 // updater is one place in a line. Its channels have room for the one value that each gets under a lock.
@@ -71,7 +73,7 @@ func (c *Caller) Update(ctx context.Context, key string, expiry message.Expiry, 
 		}
 		return edit, nil
 	}
-	q := new(c.requestToGet(key, expiry))
+	q := new(c.requestToGetForWrite(key, expiry))
 	defer c.count(updateCall, q.Shard, c.now(), &err)
 	defer c.near.drop(key) // its swap may still be in flight if ctx ends
 	o, uncertain, isSlow := c.tryLuck(ctx, q, checked), false, false
@@ -211,8 +213,28 @@ func (c *Caller) lineUp(ctx context.Context, get *message.Request, f Change, isS
 			}
 			return o
 		case <-ctx.Done():
+			s.withUpdates(get.Key, func(u *updates) {
+				u.line = slices.DeleteFunc(u.line, func(other *updater) bool { return other == me })
+				u.reviewLoad()
+			})
 			return outcome{err: ctx.Err(), uncertain: edit.Action != message.Leave}
 		}
+	}
+}
+
+// whileLinedUp returns the context for a load of a key, which ends when nobody is left in the key's line.
+func (s *shard) whileLinedUp(ctx context.Context, key string) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	s.withUpdates(key, func(u *updates) {
+		u.cancelLoad = cancel
+		u.reviewLoad()
+	})
+	return ctx, cancel
+}
+
+func (u *updates) reviewLoad() {
+	if len(u.line) == 0 && u.cancelLoad != nil {
+		u.cancelLoad()
 	}
 }
 
@@ -235,6 +257,9 @@ func (c *Caller) serveLine(s *shard, get *message.Request, u *updates) {
 func (c *Caller) updateUnderLock(s *shard, get *message.Request, u *updates) {
 	lock := &message.Request{Op: message.Lock, Flags: c.loadFlags(), Key: get.Key, Shard: get.Shard, Expiry: get.Expiry, Token: roster.RandomID()}
 	entry, err := c.read(c.ctx, lock)
+	if errors.Is(err, context.Canceled) && c.ctx.Err() == nil { // the line was empty, and those who have come since need another lock
+		return
+	}
 	s.mu.Lock()
 	n := min(len(u.line), lockCallers)
 	callers := u.line[:n:n]

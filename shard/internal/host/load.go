@@ -1,7 +1,7 @@
 package host
 
 import (
-	"slices"
+	"cmp"
 	"strconv"
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/call"
@@ -25,11 +25,16 @@ type load struct {
 	callers []parked
 	began   tick        // when this member began to fetch the key, or last told a caller to
 	fetch   *call.Fetch // nil if a caller fetches the key
+
+	borrower   uint64 // the Session of the Get whose caller was last told to fetch the key
+	isForWrite bool
 }
 
 const (
 	// lendPatience is how long other callers wait for one that fetches a key, before one of them does so too. It may have crashed.
 	lendPatience = 5 * ticksPerSecond
+	// writeGrace is how long a value lasts at least if it is loaded for a write. That is enough to lock the key and to use up the lock.
+	writeGrace = 2 * message.LockLimit
 	// oversizedMax is how many such keys a shard remembers.
 	oversizedMax = 16
 )
@@ -63,8 +68,10 @@ func (v *server) requireLoad(c parked) {
 // load has a Get wait until its missing key has been fetched.
 func (v *server) load(c parked) {
 	c = c.keep()
+	isForWrite := c.Flags&message.ForWrite != 0
 	if running := v.loads.byKey[c.Key]; running != nil {
 		running.callers = append(running.callers, c)
+		running.isForWrite = running.isForWrite || isForWrite
 		if running.fetch != nil && len(running.callers) == 1 {
 			running.fetch.Resume()
 		}
@@ -73,7 +80,7 @@ func (v *server) load(c parked) {
 	if v.loads.byKey == nil {
 		v.loads = loads{map[uint64]*load{}, map[string]*load{}, map[string]bool{}}
 	}
-	running := &load{key: c.Key, token: roster.RandomID()}
+	running := &load{key: c.Key, token: roster.RandomID(), isForWrite: isForWrite}
 	v.loads.byToken[running.token], v.loads.byKey[c.Key] = running, running
 	v.beginFetch(running, c, c.Arrived)
 }
@@ -84,7 +91,7 @@ func (v *server) beginFetch(running *load, c parked, now tick) {
 	callerCan := c.Flags&message.CanLoad != 0
 	switch {
 	case callerCan && (h.cfg.Load == nil || v.loads.oversized[c.Key]):
-		running.began = now
+		running.began, running.borrower = now, c.Session
 		c.Reply(message.Response{Status: message.LoadIt, Version: strconv.FormatUint(running.token, 10)})
 	case h.cfg.Load != nil:
 		running.began, running.callers = now, append(running.callers, c)
@@ -106,7 +113,11 @@ func (v *server) fill(c parked, old replica.Record, now uint64) {
 	case len(c.Value) > message.AnswerMax:
 		r.Status = message.TooLarge
 	case hasValue && isWanted && len(c.Value) <= message.ValueMax:
-		item := v.newItem(c.Key, message.Edit{Value: c.Value, Expiry: c.Expiry}, now)
+		expires := cmp.Or(c.Expiry, message.After(v.host.cfg.TTL)).From(now)
+		if expires != 0 && running.isForWrite {
+			expires = max(expires, message.After(writeGrace).From(now))
+		}
+		item := v.primary.NewItem(c.Key, c.Value, expires, now)
 		r, _ = v.host.describe(c, item.Record())
 		r.Dot = replica.Dot{}
 		v.primary.Propose(item)
@@ -155,7 +166,12 @@ func (s *shard) giveUp(c parked) {
 	s.early = turnAway(s.early, isMeant)
 	if v := s.server; v != nil {
 		for _, running := range v.loads.byToken {
-			if running.key == c.Key && slices.ContainsFunc(running.callers, isMeant) {
+			switch {
+			case running.key != c.Key:
+			case running.fetch == nil && running.borrower == c.Session: // it has missed the response, so another caller must fetch the key
+				v.endLoad(running)
+				turnAway(running.callers, everybody)
+			default:
 				running.callers = turnAway(running.callers, isMeant)
 				v.reviewCallers(running)
 			}
@@ -189,13 +205,4 @@ func (v *server) reviewLoads(now tick) {
 			turnAway(running.callers, everybody)
 		}
 	}
-}
-
-// answerInquiry tells a caller whether a read of a key would be answered at once, or begin to load.
-func (s *shard) answerInquiry(c parked) {
-	if s.server != nil && s.server.primary.IsReadable(c.Key) {
-		c.Reply(message.Response{})
-		return
-	}
-	c.Refuse(message.Moved, "")
 }

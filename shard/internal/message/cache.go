@@ -9,8 +9,8 @@ import (
 
 // The flags of caches. Release 0.12 knows none of them.
 const (
-	// Inquires makes a Get ask only whether the owner could read the key at once. The response is OK or Moved, and never waits.
-	Inquires Flags = 1 << (8 + iota)
+	// ForWrite is set in a Get that loads a key for a write, which must still find the value however soon that expires.
+	ForWrite Flags = 1 << (8 + iota)
 	// GivesUp makes a Get say only that the caller of an earlier Get with the same Session has gone.
 	GivesUp
 	// Oversized is set in a Fill that Fails because its value is too large to be sent.

@@ -160,11 +160,6 @@ func (p *Primary) RespondForKey(c Call, r message.Response, record replica.Recor
 	p.respond(c, r, p.lastChangeOf(c.Key, record), false)
 }
 
-// IsReadable reports whether a read of a key would get its response at once.
-func (p *Primary) IsReadable(key string) bool {
-	return !p.isWaiting && p.lastChangeOf(key, p.shard.copy.Get(key)) <= max(p.readable, p.committed)
-}
-
 // RespondForShard sends a response that depends on all keys, once the last change of the shard is readable.
 func (p *Primary) RespondForShard(c Call, r message.Response) { p.respond(c, r, p.last(), false) }
 
