@@ -256,7 +256,12 @@ func (h *hearsayMapKeys) get(w http.ResponseWriter, r *http.Request, m maps.Map)
 
 // read returns the value of a key, or all its values, once the key is news to its reader or the wait is over.
 func (h *hearsayMapKeys) read(r *http.Request, m maps.Map, key string, p preconditions, wait time.Duration, all bool) ([]api.MapEntry, error) {
-	entry, err := patiently(r, key, m.Read)
+	read := m.ReadNear
+	isConditional := r.Header.Get("If-Match") != "" || r.Header.Get("If-None-Match") != ""
+	if isConditional || wait > 0 { // a near copy may be older than the version that the client has
+		read = m.Read
+	}
+	entry, err := patiently(r, key, read)
 	if err == nil && wait > 0 && !p.isNews(entry.ETag) {
 		entry, err = h.await(r, m, key, p, wait)
 	}
