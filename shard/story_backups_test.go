@@ -31,7 +31,7 @@ type slowFile struct {
 }
 
 func (f *slowFile) Write(b []byte) (int, error) {
-	time.Sleep(f.pause)
+	passTime(f.pause)
 	return f.Buffer.Write(b)
 }
 
@@ -58,7 +58,7 @@ func (s *story) takeBackups(ctx context.Context) {
 }
 
 func (s *story) takeBackup(random *rand.Rand) {
-	time.Sleep(time.Duration(random.Int64N(int64(12 * s.latency))))
+	passTime(time.Duration(random.Int64N(int64(12 * s.latency))))
 	running := s.Running()
 	if len(running) == 0 {
 		return

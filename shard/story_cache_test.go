@@ -125,10 +125,10 @@ func (s *story) settleCache() {
 		if waited > 5*time.Minute {
 			s.t.Fatal("the cache does not settle")
 		}
-		time.Sleep(50 * time.Millisecond)
+		passTime(50 * time.Millisecond)
 	}
 	s.cache.endDoubt()
-	time.Sleep(time.Millisecond)
+	passTime(time.Millisecond)
 	running := s.Running()
 	reader := max(0, slices.IndexFunc(running, func(i int) bool { return s.cache.nearTTLAt(i) == 0 }))
 	s.readCache(running[reader], cacheKeys...)

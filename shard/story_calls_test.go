@@ -221,7 +221,7 @@ func (s *story) putAll(i int, calls []call, pause time.Duration) {
 					return
 				}
 				if c.kind == draft {
-					time.Sleep(pause)
+					passTime(pause)
 				}
 			}
 		})

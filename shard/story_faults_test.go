@@ -16,7 +16,7 @@ func (s *story) pick() int {
 
 // pause sleeps for up to some one-way delays.
 func (s *story) pause(delays int) {
-	time.Sleep(time.Duration(s.random.Int64N(int64(delays) * int64(s.latency))))
+	passTime(time.Duration(s.random.Int64N(int64(delays) * int64(s.latency))))
 }
 
 // burst makes the clients busy, so that the next event meets calls in flight. It may meet a backup and compactions too.
@@ -36,7 +36,7 @@ func (s *story) burst() {
 				s.at(i).CompactSoon()
 			}
 		}
-		time.Sleep(time.Duration(s.random.Int64N(int64(5 * syncTime))))
+		passTime(time.Duration(s.random.Int64N(int64(5 * syncTime))))
 	}
 }
 
@@ -56,7 +56,7 @@ func (s *story) calm() {
 		if waits == 10 {
 			s.t.Fatal("a member does not notice that its disk works again")
 		}
-		time.Sleep(2 * time.Second)
+		passTime(2 * time.Second)
 		s.settle()
 	}
 	s.settleCache()
@@ -151,20 +151,20 @@ func (s *story) fault() {
 		lossy := s.pick()
 		s.t.Logf("lossy n%d", lossy)
 		s.SetLoss(0.6, lossy)
-		time.Sleep(time.Duration(s.random.IntN(6000)) * time.Millisecond)
+		passTime(time.Duration(s.random.IntN(6000)) * time.Millisecond)
 	case 9:
 		frozen := s.pick()
 		s.t.Logf("very slow n%d", frozen)
 		s.burst()
 		s.SetLatency(3*time.Second, frozen)
-		time.Sleep(time.Duration(s.random.IntN(8000)) * time.Millisecond)
+		passTime(time.Duration(s.random.IntN(8000)) * time.Millisecond)
 		s.SetLatency(s.latency)
 	case 10:
 		s.calm()
 		alone := s.pick()
 		s.t.Logf("long partition of n%d", alone)
 		s.cutOff([]int{alone})
-		time.Sleep(beyondHold)
+		passTime(beyondHold)
 		s.burst()
 		s.calm()
 	case 11:
@@ -175,7 +175,7 @@ func (s *story) fault() {
 		s.t.Logf("cut from n%d to n%d", running[0], running[1])
 		s.burst()
 		s.CutOneWay(running[0], running[1])
-		time.Sleep(time.Duration(s.random.IntN(12_000)) * time.Millisecond)
+		passTime(time.Duration(s.random.IntN(12_000)) * time.Millisecond)
 		s.calm()
 	default:
 		s.stopping.Wait()
@@ -183,7 +183,7 @@ func (s *story) fault() {
 		side := running[:1+s.random.IntN(max(1, len(running)/2))]
 		s.t.Logf("partition %v", side)
 		s.cutOff(side)
-		time.Sleep(time.Duration(s.random.IntN(20_000)) * time.Millisecond)
+		passTime(time.Duration(s.random.IntN(20_000)) * time.Millisecond)
 	}
 	s.pause(40)
 }
@@ -199,7 +199,7 @@ func (s *story) breakLink() {
 	if !isOneWay {
 		s.CutOneWay(ends[1], ends[0])
 	}
-	time.Sleep(time.Duration(s.random.IntN(6000)) * time.Millisecond)
+	passTime(time.Duration(s.random.IntN(6000)) * time.Millisecond)
 	if s.random.IntN(2) == 0 && len(s.holders()) < 7 {
 		s.t.Logf("add n%d", s.Add())
 		s.settle()
@@ -268,7 +268,7 @@ func (s *story) diskFault() {
 	case 13, 14, 15: // the disk keeps what the map has acknowledged there, but the cache forgets its deletions
 		s.t.Logf("partition of n%d, which ends with its restart", i)
 		s.cutOff([]int{i})
-		time.Sleep(time.Duration(s.random.IntN(30_000)) * time.Millisecond)
+		passTime(time.Duration(s.random.IntN(30_000)) * time.Millisecond)
 		s.invalidate(i, s.random)
 		s.markCrashed(i)
 		s.cutPower(i)
@@ -280,21 +280,21 @@ func (s *story) diskFault() {
 			s.disk(short).edit(func(d *disk) { d.isShort = true })
 			s.burst()
 		}
-		time.Sleep(time.Duration(s.random.IntN(8000)) * time.Millisecond)
+		passTime(time.Duration(s.random.IntN(8000)) * time.Millisecond)
 		s.burst()
 		s.calm()
-		time.Sleep(6 * time.Second) // a member says for 5 s more that its disk is short, and the next fault may take one of the other two
+		passTime(6 * time.Second) // a member says for 5 s more that its disk is short, and the next fault may take one of the other two
 	case 11, 12:
 		s.crashTwo()
 	case 0:
 		s.t.Logf("full disk at n%d", i)
 		s.disk(i).fill()
-		time.Sleep(time.Duration(s.random.IntN(4000)) * time.Millisecond)
+		passTime(time.Duration(s.random.IntN(4000)) * time.Millisecond)
 		s.burst()
 	case 1:
 		s.t.Logf("hung disk at n%d", i)
 		s.disk(i).hang()
-		time.Sleep(time.Duration(s.random.IntN(4000)) * time.Millisecond)
+		passTime(time.Duration(s.random.IntN(4000)) * time.Millisecond)
 		s.burst()
 		s.pause(200)
 		s.mendDisks()
@@ -315,7 +315,7 @@ func (s *story) diskFault() {
 		s.t.Logf("full disk at n%d, before others change", i)
 		s.disk(i).fill()
 		s.burst()
-		time.Sleep(time.Second)
+		passTime(time.Second)
 		s.outages.Add(1) // writes may lack a second disk
 		for _, other := range s.others(i, s.guest)[:s.random.IntN(len(s.holders())-1)] {
 			s.stop(other)
@@ -350,7 +350,7 @@ func (s *story) crashTwo() {
 	s.cutPower(two...)
 	s.SetLatency(s.latency)
 	for _, i := range two {
-		time.Sleep([]time.Duration{0, 5 * time.Second, 70 * time.Second}[s.random.IntN(3)])
+		passTime([]time.Duration{0, 5 * time.Second, 70 * time.Second}[s.random.IntN(3)])
 		s.burst()
 		s.t.Logf("start n%d", i)
 		s.start(i)
@@ -383,7 +383,7 @@ func (s *story) outage(kind int) {
 		}
 		s.t.Logf("start n%d", i)
 		s.start(i)
-		time.Sleep([]time.Duration{0, 0, time.Second, 35 * time.Second}[s.random.IntN(4)])
+		passTime([]time.Duration{0, 0, time.Second, 35 * time.Second}[s.random.IntN(4)])
 		s.burst()
 	}
 	s.calm()

@@ -123,6 +123,9 @@ type story struct {
 	smallerSide atomic.Pointer[[]int] // of the present partition
 }
 
+// passTime sleeps in the virtual time of a story. Unlike [synctest.Sleep], it may be called by several goroutines at once.
+func passTime(d time.Duration) { time.Sleep(d) }
+
 // life is one run of a node.
 type life struct {
 	id    member.NodeID
@@ -215,7 +218,7 @@ func (f logLines) Write(line []byte) (int, error) {
 func (s *story) play() {
 	hurry := sync.OnceFunc(func() { close(s.hurry) })
 	defer hurry()
-	time.Sleep(14 * time.Second) // a new map starts after 15 s, so the first calls arrive before it has settled
+	passTime(14 * time.Second) // a new map starts after 15 s, so the first calls arrive before it has settled
 	for k := range idleKeys {
 		s.do(s.pick(), call{kind: put, key: fmt.Sprint("idle", k), word: "idle"})
 	}
@@ -254,7 +257,7 @@ func (s *story) play() {
 		s.beginWatches(i, s.at(i))
 	}
 	hurry()
-	time.Sleep(10 * time.Second) // a write returns before its last copy is made, and the node repeats lost packets after seconds
+	passTime(10 * time.Second) // a write returns before its last copy is made, and the node repeats lost packets after seconds
 	s.settle()
 	s.readAll()
 	s.checkCopies()
