@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"sync"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -19,6 +21,9 @@ const (
 	mapQueryMax = 7 << 10
 	mapBodyMax  = 512 << 10
 )
+
+// mapLinger is how long an entry waits for others to share its request.
+const mapLinger = time.Second
 
 // GetAll returns the entries of those keys that exist. It takes any number of keys, and fails if one of them is unavailable.
 // The entries are no snapshot of one moment.
@@ -54,80 +59,103 @@ func cutKeys(keys []string) (q url.Values, rest []string) {
 // [Map.All], and so can copy a map. The later of two equal keys wins, and entries that have expired are skipped. The TTL is for those without
 // an expiry, as in [MapTerms]. A nil Value is an error, so that the result of [Map.Keys] cannot empty the values.
 //
-// PutAll collects about 512 KiB for each request, so the sequence may take any time, and may reuse its slices. It is no transaction,
-// but it can be repeated. If the sequence has an error, PutAll writes the earlier entries, and returns that error. If a request fails,
-// more keys than the returned number may have been written.
+// PutAll sends a request when it has collected about 512 KiB, or an entry has waited for a second. So the sequence may be slow or endless,
+// and it may reuse its slices. PutAll is no transaction, but it can be repeated. If the sequence has an error, PutAll writes the earlier
+// entries, and returns that error. If a request fails, more keys than the returned number may have been written.
 func (m Map) PutAll(ctx context.Context, entries iter.Seq2[api.MapEntry, error], ttl time.Duration) (written int, _ error) {
-	upload := mapUpload{c: m.c, path: withQuery(m.path+"/keys", ttlQuery(ttl)), part: new(bytes.Buffer)}
+	u := &mapUpload{m: m, path: withQuery(m.path+"/keys", ttlQuery(ttl)), part: new(bytes.Buffer)}
+	u.linger = time.AfterFunc(mapLinger, func() { u.flush(ctx) })
+	defer u.linger.Stop()
 	var errEntries error
 	for e, err := range entries {
 		if err == nil {
-			err = upload.add(&e)
+			err = u.add(ctx, &e)
 		}
 		if err != nil {
 			errEntries = err
 			break
 		}
-		if upload.part.Len() < mapBodyMax {
-			continue
-		}
-		if err := upload.send(ctx); err != nil {
-			return upload.written, err
-		}
 	}
-	// Without any entries, the agent still checks the map and the token.
-	isEmpty := upload.added == 0 && errEntries == nil
-	if upload.part.Len() > 0 || isEmpty {
-		if err := upload.send(ctx); err != nil {
-			return upload.written, err
-		}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	isEmpty := u.added == 0 && errEntries == nil // the agent still checks the map and the token
+	if u.part.Len() > 0 || isEmpty {
+		u.send(ctx)
 	}
-	return upload.written, errEntries
+	return u.written, cmp.Or(u.err, errEntries)
+}
+
+// OnProgress returns the same map, whose [Map.PutAll] calls a function after each request with the number of keys that this has written.
+// The calls for one PutAll are not concurrent, but may come from another goroutine.
+func (m Map) OnProgress(do func(written int)) Map {
+	m.progress = &do
+	return m
 }
 
 // mapUpload is the state of [Map.PutAll].
 type mapUpload struct {
-	c    *Client
-	path string
-	part *bytes.Buffer // the lines that were added and not sent
+	m      Map
+	path   string
+	linger *time.Timer // sends a part that does not fill up
 
-	added, sent, written int // numbers of entries
+	mu                   sync.Mutex    // guards the following fields, and is held during a request
+	part                 *bytes.Buffer // the lines that were added and not sent
+	added, sent, written int           // numbers of entries
+	err                  error         // of the request that has failed; no other follows
 }
 
-func (u *mapUpload) add(e *api.MapEntry) error {
-	if e.Value == nil {
+func (u *mapUpload) add(ctx context.Context, e *api.MapEntry) error {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	switch {
+	case u.err != nil:
+		return u.err
+	case e.Value == nil:
 		return fmt.Errorf("entry %d has no value", u.added+1)
+	case u.part.Len() == 0:
+		u.linger.Reset(mapLinger)
 	}
 	if err := json.NewEncoder(u.part).Encode(&api.MapEntry{Key: e.Key, Value: e.Value, Expires: e.Expires.UTC()}); err != nil {
 		return fmt.Errorf("entry %d: %w", u.added+1, err)
 	}
 	u.added++
-	return nil
+	if u.part.Len() >= mapBodyMax {
+		u.send(ctx)
+	}
+	return u.err
 }
 
-func (u *mapUpload) send(ctx context.Context) error {
+func (u *mapUpload) flush(ctx context.Context) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.part.Len() > 0 {
+		u.send(ctx)
+	}
+}
+
+// send writes the part, and notes the outcome. It needs mu.
+func (u *mapUpload) send(ctx context.Context) {
 	part := u.part.Bytes()
 	u.part = new(bytes.Buffer) // the transport may still read the old one after the response
 	var result api.MapWritten
-	resp, err := u.c.exchange(ctx, http.MethodPut, u.path, "application/x-ndjson", bytes.NewReader(part))
+	resp, err := u.m.c.exchange(ctx, http.MethodPut, u.path, "application/x-ndjson", bytes.NewReader(part))
 	if err == nil {
 		err = decode(ctx, resp, &result)
 	}
-	if err == nil {
-		u.sent, u.written = u.added, u.written+result.Written
-		return nil
-	}
 	if refusal, isRefused := errors.AsType[*Error](err); isRefused {
-		u.written += refusal.changedKeys
+		result.Written = refusal.changedKeys
 		refusal.Uncertain = refusal.Uncertain || u.written > 0
 		if lacksBatches(err) {
 			refusal.Message = "the agent is too old to write several keys at once"
 		}
 	}
-	if u.sent > 0 {
-		return fmt.Errorf("the request that begins with entry %d failed: %w", u.sent+1, err)
+	if err != nil && u.sent > 0 {
+		err = fmt.Errorf("the request that begins with entry %d failed: %w", u.sent+1, err)
 	}
-	return err
+	u.sent, u.written, u.err = u.added, u.written+result.Written, err
+	if u.m.progress != nil {
+		(*u.m.progress)(result.Written)
+	}
 }
 
 // lacksBatches reports whether a write of several keys was refused by an agent of release 0.12, which takes it for that of an empty key.
@@ -136,9 +164,19 @@ func lacksBatches(err error) bool { return ReasonOf(err) == api.ReasonBadKey }
 // DeleteAll deletes the keys that begin with a prefix, and returns their number. The agent refuses an empty prefix. The call is
 // no transaction, but it can be repeated. If it fails, more keys than the returned number may have been deleted.
 func (m Map) DeleteAll(ctx context.Context, prefix string) (deleted int, _ error) {
-	result, err := ask[api.MapDeleted](ctx, m.c, http.MethodDelete, withQuery(m.path+"/keys", url.Values{"prefix": {prefix}}), nil)
-	if lacksBatches(err) && prefix != "" {
-		return m.deleteEach(ctx, prefix)
+	return m.deleteMany(ctx, url.Values{"prefix": {prefix}})
+}
+
+// Clear is [Map.DeleteAll] for all keys. It returns the number of keys that the map had when it began.
+func (m Map) Clear(ctx context.Context) (deleted int, _ error) {
+	return m.deleteMany(ctx, url.Values{"all": {""}})
+}
+
+func (m Map) deleteMany(ctx context.Context, q url.Values) (deleted int, _ error) {
+	result, err := ask[api.MapDeleted](ctx, m.c, http.MethodDelete, withQuery(m.path+"/keys", q), nil)
+	isValid := q.Has("all") || q.Get("prefix") != ""
+	if lacksBatches(err) && isValid {
+		return m.deleteEach(ctx, q.Get("prefix"))
 	}
 	if refusal, isRefused := errors.AsType[*Error](err); isRefused {
 		return refusal.changedKeys, err

@@ -25,10 +25,12 @@ const mapWait = 50 * time.Second
 type Map struct {
 	c    *Client
 	path string
+
+	progress *func(written int) // see OnProgress; a pointer, since maps can be compared
 }
 
 // Map returns the calls for the map with a name. It does not contact the agent.
-func (c *Client) Map(name string) Map { return Map{c, api.MapsPath + segment(name)} }
+func (c *Client) Map(name string) Map { return Map{c: c, path: api.MapsPath + segment(name)} }
 
 // Forever is the TTL of a map's value that never expires, even if the map has a TTL.
 const Forever time.Duration = math.MaxInt64

@@ -42,7 +42,7 @@ type MapWritten struct {
 	Written int `json:"written"` // without the lines that had expired
 }
 
-// MapDeleted is the response to the deletion of a prefix.
+// MapDeleted is the response to the deletion of a prefix, or of all keys.
 type MapDeleted struct {
 	Deleted int `json:"deleted"`
 }
@@ -62,6 +62,7 @@ const (
 	ReasonNoSum        Reason = "no_sum"       // 409: the value is no integer of 64 bits, or the sum would be none
 	ReasonPrecondition Reason = "precondition" // 412: If-Match or If-None-Match does not hold
 	ReasonUnavailable  Reason = "unavailable"  // 503: the members or disks that the key needs are out of reach
+	ReasonTooOld       Reason = "too_old"      // 503: an owner runs a release that lacks the call
 	ReasonUnknownMap   Reason = "unknown_map"  // 503, or 404 for its status: the agent knows of no member that holds or has held the map
 	ReasonMapFull      Reason = "map_full"     // 507: a member has no room for the value
 )

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/hearsay-gossip/hearsay/client"
@@ -35,25 +34,16 @@ func (c *mapDeleteCmd) Run(t *terminal) error {
 }
 
 func (c *mapDeleteCmd) deleteMany(t *terminal) error {
-	meter := newKeyMeter(t, "deleted", 0)
+	deleted := 0
 	err := c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) (err error) {
-		m, prefixes := cl.Map(c.Name), []string{c.Key}
-		if c.All {
-			if prefixes, err = firstBytes(ctx, m, p); err != nil {
-				return err
-			}
-		}
 		defer renewWhileAlive(ctx, cl, p)()
-		for _, prefix := range prefixes {
-			deleted, err := m.DeleteAll(ctx, prefix)
-			meter.add(deleted)
-			if err != nil {
-				return err
-			}
+		if c.All {
+			deleted, err = cl.Map(c.Name).Clear(ctx)
+		} else {
+			deleted, err = cl.Map(c.Name).DeleteAll(ctx, c.Key)
 		}
-		return nil
+		return err
 	})
-	deleted := meter.end()
 	switch {
 	case err != nil && deleted > 0:
 		return fmt.Errorf("the deletion is incomplete after at least %s; run it again: %w", counted(deleted, "key"), err)
@@ -61,20 +51,6 @@ func (c *mapDeleteCmd) deleteMany(t *terminal) error {
 		return unanswered(err)
 	}
 	return t.println("deleted " + counted(deleted, "key"))
-}
-
-// firstBytes returns prefixes that cover all keys of a map, since an agent refuses to delete the empty prefix.
-func firstBytes(ctx context.Context, m client.Map, p *progress) (prefixes []string, _ error) {
-	for e, err := range m.Keys(ctx, "") {
-		if err != nil {
-			return nil, err
-		}
-		p.renew()
-		if first := string(e.Key[:min(len(e.Key), 1)]); !slices.Contains(prefixes, first) {
-			prefixes = append(prefixes, first)
-		}
-	}
-	return prefixes, nil
 }
 
 // renewWhileAlive lets a request take any time while the agent answers others, until stop is called. It is for a request

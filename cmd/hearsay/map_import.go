@@ -27,7 +27,7 @@ type mapImportCmd struct {
 func (mapImportCmd) Help() string {
 	return `Reads the output of "map list --json", or lines such as {"key": "a", "value": "b"}, which may be compressed with gzip. ` +
 		"Entries keep their expiry times, and those that have expired are left out. Other keys stay as they are.\n\n" +
-		"The command writes while it reads, in parts of about 512 KiB. It stops at the first bad line, and says how many keys it has written before. " +
+		"The command writes while it reads. It stops at the first bad line, and says how many keys it has written before. " +
 		"If an import is interrupted, run it again."
 }
 
@@ -43,16 +43,18 @@ func (c *mapImportCmd) Run(t *terminal) error {
 	defer input.Close()
 	defer context.AfterFunc(t.ctx, func() { _ = input.Close() })() // an interrupt ends the wait for input
 
-	meter, written := newKeyMeter(t, "importing:", 0), 0
+	meter, read, written := newKeyMeter(t, "imported", 0), 0, 0
 	err = c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) (err error) {
-		written, err = cl.Map(c.Name).PutAll(ctx, entriesIn(&pacedInput{input, p}, meter), ttl)
+		written, err = cl.Map(c.Name).OnProgress(meter.add).PutAll(ctx, entriesIn(&pacedInput{input, p}, &read), ttl)
 		return err
 	})
-	read := meter.end()
+	meter.end()
 	_, isBadLine := errors.AsType[*maps.LineError](err)
 	switch {
 	case err != nil && t.ctx.Err() != nil:
 		return fmt.Errorf("the import was interrupted after at least %s; run it again", counted(written, "key"))
+	case errors.Is(err, maps.ErrNoJSON):
+		return fmt.Errorf("%w, so the command that makes it may have failed; to import no keys, write []", err)
 	case isBadLine:
 		return fmt.Errorf("%w; imported %s before it", err, counted(written, "key"))
 	case err != nil && written > 0:
@@ -77,7 +79,7 @@ func (c *mapImportCmd) open(t *terminal) (io.ReadCloser, error) {
 }
 
 // entriesIn yields the entries of a batch that may be compressed, and counts them.
-func entriesIn(input io.Reader, meter *keyMeter) iter.Seq2[api.MapEntry, error] {
+func entriesIn(input io.Reader, count *int) iter.Seq2[api.MapEntry, error] {
 	return func(yield func(api.MapEntry, error) bool) {
 		text, err := maps.Unpack(input)
 		if err != nil {
@@ -91,7 +93,7 @@ func entriesIn(input io.Reader, meter *keyMeter) iter.Seq2[api.MapEntry, error] 
 			if !yield(api.MapEntry{Key: api.Bytes(e.Key), Value: e.Value, Expires: e.Expires}, err) {
 				return
 			}
-			meter.add(1)
+			*count++
 		}
 	}
 }

@@ -1,11 +1,14 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -202,9 +205,11 @@ func listMap(t *terminal, c *connection, name, prefix string, list mapListing) (
 		}
 		return nil
 	})
-	slices.SortFunc(entries, func(a, b api.MapEntry) int { return bytes.Compare(a.Key, b.Key) }) // for agents of release 0.12
+	slices.SortFunc(entries, byKey) // for agents of release 0.12
 	return entries, err
 }
+
+func byKey(a, b api.MapEntry) int { return bytes.Compare(a.Key, b.Key) }
 
 type mapListing func(client.Map, context.Context, string) iter.Seq2[api.MapEntry, error]
 
@@ -226,18 +231,13 @@ func (c *mapListCmd) Run(t *terminal) error {
 	case c.Keys:
 		list = client.Map.Keys
 	}
+	if c.JSON {
+		return c.printArray(t, list)
+	}
 	entries, err := listMap(t, &c.connection, c.Name, c.Start, list)
 	switch {
 	case err != nil:
 		return err
-	case c.JSON && c.Keys:
-		keys := make([]api.Bytes, len(entries))
-		for i := range entries {
-			keys[i] = entries[i].Key
-		}
-		return printJSON(t.stdout, keys)
-	case c.JSON:
-		return printJSON(t.stdout, entries)
 	case c.Keys:
 		return printEach(t, entries, func(e *api.MapEntry) api.Bytes { return e.Key })
 	}
@@ -248,6 +248,38 @@ func (c *mapListCmd) Run(t *terminal) error {
 	return table(t.stdout, rows)
 }
 
+// printArray prints a JSON array while it lists. After an error the array stays open, so that no reader takes it for complete.
+func (c *mapListCmd) printArray(t *terminal, list mapListing) error {
+	return c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) error {
+		out := bufio.NewWriter(&pacedOutput{t.stdout, p})
+		var item bytes.Buffer
+		encoder := json.NewEncoder(&item)
+		encoder.SetIndent("  ", "  ")
+		encoder.SetEscapeHTML(false)
+		before, end := "[", "[]\n"
+		for e, err := range list(cl.Map(c.Name), ctx, c.Start) {
+			if err != nil {
+				return errors.Join(err, out.Flush())
+			}
+			p.renew()
+			var value any = &e
+			if c.Keys {
+				value = e.Key
+			}
+			item.Reset()
+			if err := encoder.Encode(value); err != nil {
+				return err
+			}
+			if _, err := fmt.Fprintf(out, "%s\n  %s", before, bytes.TrimSpace(item.Bytes())); err != nil {
+				return err
+			}
+			before, end = ",", "\n]\n"
+		}
+		_, _ = out.WriteString(end) // Flush returns its error
+		return out.Flush()
+	})
+}
+
 // listNamed is the [mapListing] of the keys of --key.
 func (c *mapListCmd) listNamed(m client.Map, ctx context.Context, _ string) iter.Seq2[api.MapEntry, error] { //nolint:revive // the order of a method expression
 	return func(yield func(api.MapEntry, error) bool) {
@@ -255,7 +287,7 @@ func (c *mapListCmd) listNamed(m client.Map, ctx context.Context, _ string) iter
 		if err != nil {
 			yield(api.MapEntry{}, err)
 		}
-		for _, e := range entries {
+		for _, e := range slices.SortedFunc(maps.Values(entries), byKey) {
 			if !yield(e, nil) {
 				return
 			}

@@ -40,6 +40,28 @@ func TestAWatchThatBeginsAgainPrintsOnlyWhatHasChanged(t *testing.T) {
 	}
 }
 
+func TestAProgramGetsOnlyTheEntriesOfAStreamThatIsCurrent(t *testing.T) {
+	var kept keptEntries
+	step := func(change api.MapChange, wantsRun bool, want string) {
+		t.Helper()
+		runs, keys := kept.apply(&change), ""
+		for _, e := range kept.sorted() {
+			keys += string(e.Key)
+		}
+		if runs != wantsRun || keys != want {
+			t.Errorf("after %+v, the keys are %q, and the program runs: %t", change, keys, runs)
+		}
+	}
+	kept.beginAgain()
+	step(api.MapChange{Key: api.Bytes("b")}, false, "")
+	step(api.MapChange{Current: true}, true, "b")
+	step(api.MapChange{Key: api.Bytes("a")}, true, "ab")
+	kept.beginAgain()
+	step(api.MapChange{Key: api.Bytes("a")}, false, "ab")
+	step(api.MapChange{Current: true}, true, "a")
+	step(api.MapChange{Key: api.Bytes("a"), Removed: true}, true, "")
+}
+
 // freezingAgent answers all requests until it is frozen.
 type freezingAgent struct{ isFrozen atomic.Bool }
 

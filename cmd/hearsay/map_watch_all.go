@@ -6,6 +6,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/hearsay-gossip/hearsay/client"
 	"github.com/hearsay-gossip/hearsay/client/api"
@@ -17,7 +18,7 @@ func (c *mapWatchCmd) watchAll(t *terminal, m client.Map) error {
 		return warnOfOutages(t, m.WatchAll(ctx, c.Key))
 	}
 	if c.Exec != "" {
-		return c.executeForAll(t, m, watch)
+		return c.executeForAll(t, watch)
 	}
 	count, printed := 0, printedKeys{etags: map[string]string{}}
 	reopen := func(ctx context.Context) iter.Seq2[api.MapChange, error] {
@@ -69,22 +70,63 @@ func (c *mapWatchCmd) printChange(t *terminal, change *api.MapChange) error {
 	return t.println(string(change.Key) + "  " + shown(&change.Value))
 }
 
-// executeForAll runs the program with the whole listing. Changes only say when to read that again.
-func (c *mapWatchCmd) executeForAll(t *terminal, m client.Map, watch func(context.Context) iter.Seq2[api.MapChange, error]) error {
+// executeForAll runs the program with all entries, which it keeps from the changes.
+func (c *mapWatchCmd) executeForAll(t *terminal, watch func(context.Context) iter.Seq2[api.MapChange, error]) error {
+	var kept keptEntries
+	reopen := func(ctx context.Context) iter.Seq2[api.MapChange, error] {
+		kept.beginAgain()
+		return watch(ctx)
+	}
 	program := onChange{Exec: c.Exec, ExecTimeout: c.ExecTimeout}
 	return program.run(t, &c.connection, watched{
-		hints: hintsOf(watch, func(*api.MapChange) (uint64, bool) { return 0, true }),
-		read: func(ctx context.Context) (state, essence any, err error) {
-			entries := []api.MapEntry{}
-			for e, err := range m.All(ctx, c.Key) {
-				if err != nil {
-					return nil, nil, err
-				}
-				entries = append(entries, e)
-			}
+		hints: hintsOf(reopen, func(change *api.MapChange) (uint64, bool) { return 0, kept.apply(change) }),
+		read: func(context.Context) (state, essence any, err error) {
+			entries := kept.sorted()
 			return entries, entries, nil
 		},
 	}, c.Count)
+}
+
+// keptEntries is a copy of the entries of a watch. It is safe for concurrent use.
+type keptEntries struct {
+	mu       sync.Mutex
+	current  map[string]api.MapEntry
+	arriving map[string]api.MapEntry // those of a stream that is not yet current; otherwise nil
+}
+
+func (k *keptEntries) beginAgain() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.arriving = map[string]api.MapEntry{}
+}
+
+// apply notes a change, and reports whether its stream is current.
+func (k *keptEntries) apply(change *api.MapChange) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	entries := k.current
+	if k.arriving != nil {
+		entries = k.arriving
+	}
+	switch {
+	case change.Key == nil && !change.Current: // it has come with an error
+	case change.Current:
+		k.current, k.arriving = entries, nil
+	case change.Removed:
+		delete(entries, string(change.Key))
+	default:
+		entries[string(change.Key)] = api.MapEntry{Key: change.Key, Value: change.Value, Expires: change.Expires, ETag: change.ETag}
+	}
+	return k.arriving == nil
+}
+
+// sorted returns the entries of the last stream that was current, in the order of their keys.
+func (k *keptEntries) sorted() []api.MapEntry {
+	k.mu.Lock()
+	entries := slices.AppendSeq([]api.MapEntry{}, maps.Values(k.current))
+	k.mu.Unlock()
+	slices.SortFunc(entries, byKey)
+	return entries
 }
 
 // printedKeys makes the streams of a watch read as one, although each of them begins with all present entries.

@@ -28,10 +28,12 @@ const filteredHeader = "X-Consul-Results-Filtered-By-ACLs"
 // The index does not grow then, as in Consul. There is no index for each token, because clients may pass an entry's
 // ModifyIndex as the index to wait on.
 func (s *Server) attend(next http.Handler) http.Handler {
-	if s.cfg.Tokens == nil && s.cfg.Audit == nil && !s.cfg.RequireToken {
-		return next
-	}
+	attendsAll := s.cfg.Tokens != nil || s.cfg.Audit != nil || s.cfg.RequireToken
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !attendsAll && tokenOf(r) == "" { // it has no rights that it could lose
+			next.ServeHTTP(w, r)
+			return
+		}
 		for s.attempt(w, r, next) {
 			maps.DeleteFunc(w.Header(), func(name string, _ []string) bool { return name != "Connection" }) // see closeSpare
 			r = r.Clone(r.Context())
@@ -123,7 +125,8 @@ func (c *caller) judge() *standing {
 func (c *caller) review() {
 	was, now := c.standing.Load(), c.judge()
 	same := was.ID() == now.ID() && was.Accessor == now.Accessor && was.lenient == now.lenient
-	lostToken := c.server.cfg.RequireToken && was.Accessor != now.Accessor
+	reliedOnToken := c.server.cfg.RequireToken || was.Accessor == acl.ManagementToken
+	lostToken := reliedOnToken && was.Accessor != now.Accessor
 	if same || c.reads && was.lenient && now.lenient && !lostToken {
 		return
 	}

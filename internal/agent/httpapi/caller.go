@@ -15,7 +15,7 @@ import (
 )
 
 // caller is the client of one request with its rights. Handlers ask it what they may do and show.
-// Without rules and audit log there is none; a nil caller may do everything. Its methods are safe
+// Without rules and audit log, a request without a token may have none; a nil caller may do everything. Its methods are safe
 // for concurrent use.
 type caller struct {
 	server *Server

@@ -1,14 +1,17 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/pace"
 	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
@@ -32,10 +35,10 @@ func (h *hearsayMapKeys) putAll(w http.ResponseWriter, r *http.Request, m maps.M
 	defer h.batchWrites.release()
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.Context()))
 	defer cancel(nil)
-	body := &batchBody{request: r, impatience: time.AfterFunc(mapPatience, func() { cancel(context.DeadlineExceeded) })}
+	body := &batchBody{request: r, response: w, impatience: time.AfterFunc(mapPatience, func() { cancel(context.DeadlineExceeded) })}
 	defer body.impatience.Stop()
 	written, err := m.WriteAll(ctx, maps.ReadLines(body), ttl)
-	if err == nil {
+	if err == nil || errors.Is(err, maps.ErrNoJSON) {
 		return ok(w, api.MapWritten{Written: written})
 	}
 	refused := batchRefusal(written, withCause(ctx, err))
@@ -73,6 +76,7 @@ func batchRefusal(written int, err error) error {
 // finish the last one, within mapPatience. The time for which the client keeps the request waiting does not count.
 type batchBody struct {
 	request    *http.Request
+	response   http.ResponseWriter
 	impatience *time.Timer // runs between two reads
 	hasEnded   bool
 }
@@ -82,9 +86,14 @@ func (b *batchBody) Read(into []byte) (int, error) {
 	b.impatience.Stop()
 	defer b.impatience.Reset(mapPatience)
 	n, err := b.request.Body.Read(into)
+	if mayEndEntry := bytes.ContainsAny(into[:n], "}\n"); mayEndEntry {
+		pace.EndPart(b.response)
+	}
 	switch {
 	case err == nil:
-		err = whyInterrupted(b.request)
+		if err = whyInterrupted(b.request); err != nil {
+			n = 0
+		}
 	case !errors.Is(err, io.EOF):
 		err = bodyRefusal(err, "the body", api.ReasonBodyLimit)
 	}
@@ -102,32 +111,38 @@ func (b *batchBody) discardRest() {
 
 // whyInterrupted returns nil while a write may go on. Otherwise its token has lost the right, the agent stops, or the client is gone.
 func whyInterrupted(r *http.Request) error {
-	if r.Context().Err() == nil {
-		return nil
-	}
-	if c := callerOf(r); c != nil && c.ended.Load() != nil {
+	hasEnded, c := r.Context().Err() != nil, callerOf(r)
+	switch {
+	case c != nil && c.ended.Load() != nil:
 		return *c.ended.Load()
+	case hasEnded:
+		return refuse(http.StatusServiceUnavailable, api.ReasonClosed, "the agent is stopping")
+	case c != nil && c.server.cfg.Tokens == nil: // the one token may have been replaced, which ends no other write
+		return c.server.authorizeOne(r)
 	}
-	return refuse(http.StatusServiceUnavailable, api.ReasonClosed, "the agent is stopping")
+	return nil
 }
 
-// deleteAll deletes the keys that begin with ?prefix=. It may take any time, since the map fails a call whose owner stays silent.
+// deleteAll deletes the keys that begin with ?prefix=, or with ?all every key. It may take any time, since the map fails a call whose owner stays silent.
 func (h *hearsayMapKeys) deleteAll(w http.ResponseWriter, r *http.Request, m maps.Map) error {
-	prefixes := r.URL.Query()["prefix"]
-	if len(prefixes) != 1 || prefixes[0] == "" { // an unset variable must not clear the map
-		return badRequest("prefix: want exactly one, which is not empty")
-	}
-	if err := refuseConditions(r); err != nil {
+	prefix, errPrefix := prefixToDelete(r.URL.Query())
+	if err := errors.Join(errPrefix, refuseConditions(r)); err != nil {
 		return err
 	}
 	if err := h.batchWrites.take(r); err != nil {
 		return err
 	}
 	defer h.batchWrites.release()
-	if err := checkShards(r, m); err != nil { // so no key is deleted while others are unavailable
+	total, err := countKeys(r, m) // so no key is deleted while others are unavailable
+	if err != nil {
 		return err
 	}
-	deleted, err := m.DeleteAll(r.Context(), prefixes[0])
+	deleted := 0
+	if prefix != "" {
+		deleted, err = m.DeleteAll(r.Context(), prefix)
+	} else if err = m.Clear(r.Context()); err == nil {
+		deleted = total
+	}
 	if err == nil {
 		return ok(w, api.MapDeleted{Deleted: deleted})
 	}
@@ -139,4 +154,19 @@ func (h *hearsayMapKeys) deleteAll(w http.ResponseWriter, r *http.Request, m map
 	refused.Problem.Error += fmt.Sprintf("; keys known to be deleted: %d", deleted)
 	refused.Deleted, refused.Uncertain = deleted, isUncertain
 	return &refused
+}
+
+// prefixToDelete returns the empty prefix only for ?all, so that an unset variable cannot clear a map.
+func prefixToDelete(q url.Values) (string, error) {
+	all, err := flagOf(q, "all")
+	hasPrefix := len(q["prefix"]) == 1 && q.Get("prefix") != ""
+	switch {
+	case err != nil:
+		return "", err
+	case all && q.Has("prefix"):
+		return "", badRequest("all cannot be combined with prefix")
+	case !all && !hasPrefix:
+		return "", badRequest("prefix: want exactly one, which is not empty; to delete all keys of the map, use ?all")
+	}
+	return q.Get("prefix"), nil
 }

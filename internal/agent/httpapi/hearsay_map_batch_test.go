@@ -151,7 +151,32 @@ func TestAClientWritesReadsAndDeletesManyKeys(t *testing.T) {
 				t.Errorf("DeleteAll has deleted %d keys, with the error %v, want %d", n, err, want)
 			}
 		}
-		a.hasKeys("", 2)
+		a.want(200, "PUT", "keys", "")
+		a.want(200, "PUT", "keys", `{"key":"","value":"a program may store this key"}`)
+		if n, err := a.Clear(ctx); n != 3 || err != nil {
+			t.Errorf("Clear has deleted %d keys, with the error %v", n, err)
+		}
+		a.hasKeys("", 0)
+	})
+}
+
+func TestAClientWritesTheEntriesOfASlowSequenceAsTheyCome(t *testing.T) {
+	withMapAgents(t, 1, 1, maps.Config{}, func(t *testing.T, _ *hearsaytest.Cluster, agents []*mapAgent) {
+		a := agents[0]
+		slow := func(yield func(api.MapEntry, error) bool) {
+			count := 0
+			for e := range entriesOf("k", 3, "v", nil) {
+				yield(e, nil)
+				time.Sleep(2 * time.Second)
+				count++
+				a.hasKeys("k", count)
+			}
+		}
+		var steps []int
+		n, err := a.OnProgress(func(written int) { steps = append(steps, written) }).PutAll(t.Context(), slow, 0)
+		if n != 3 || err != nil || !slices.Equal(steps, []int{1, 1, 1}) {
+			t.Errorf("PutAll has written %d keys in the steps %v, with the error %v", n, steps, err)
+		}
 	})
 }
 
@@ -185,7 +210,7 @@ func TestAnAmbiguousRequestForManyKeysIsRefused(t *testing.T) {
 		a := agents[0]
 		a.put("k0", "1")
 		for _, request := range []string{
-			"DELETE keys", "DELETE keys?prefix=", "DELETE keys?prefix=k&prefix=l", "DELETE keys?prefix=k&limit=1", "PUT keys?ttl=0", "PUT keys?prefix=k",
+			"DELETE keys", "DELETE keys?prefix=", "DELETE keys?all=false", "DELETE keys?all&prefix=k", "DELETE keys?prefix=k&prefix=l", "DELETE keys?prefix=k&limit=1", "PUT keys?ttl=0", "PUT keys?prefix=k",
 			"GET keys?key=", "GET keys?key=k0&prefix=k", "GET keys?key=k0&limit=1", "GET keys?key=k0&watch", "GET keys?watch&after=k", "GET keys?watch=perhaps",
 			"POST keys/k0", "POST keys/k0?add=", "POST keys/k0?add=1.5", "POST keys/k0?add=0x10", "POST keys/k0?add=1&add=2", "POST keys/k0?add=1&ttl=0", "POST keys/?add=1",
 		} {
@@ -223,10 +248,10 @@ func TestABatchEndsAtItsBadLine(t *testing.T) {
 
 func TestABatchTakesAnyTimeWhileItMakesProgress(t *testing.T) {
 	withMapAgents(t, 2, 1, maps.Config{}, func(t *testing.T, c *hearsaytest.Cluster, agents []*mapAgent) {
-		connect, value := agents[1].listen(), strings.Repeat("v", 32<<10)
+		connect := agents[1].listen()
 		slow := beginUpload(t, connect())
 		for i := range 20 {
-			slow.send(linesOf(fmt.Sprintf("slow%d-", i), 1, value))
+			slow.send(linesOf(fmt.Sprintf("slow%d-", i), 1, "v"))
 			time.Sleep(4 * time.Second)
 		}
 		slow.send("")

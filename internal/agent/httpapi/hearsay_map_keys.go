@@ -56,7 +56,7 @@ func (s *Server) mapKeyEndpoints() []endpoint {
 		{"POST", mapKeyPath, s.onMap(h.add), mapWrite, ownState, "Add a number to the decimal integer at a key of a map, or to 0; ttl applies only if this creates the key", "add ttl", nil, nil},
 		{"GET", mapKeysPath, s.onMap(h.readMany), mapRead, ownState, "The entries with a prefix, or those of each key, in order as JSON lines, of which the last says whether they are complete; with watch, their changes follow instead", "prefix after limit key watch keys-only", nil, nil},
 		{"PUT", mapKeysPath, s.onMap(h.putAll), mapWrite, ownState, "Write the entries in the body, which has the lines of a listing or a JSON array; ttl is for those without an expiry", "ttl", anyBytes, api.MapWritten{}},
-		{"DELETE", mapKeysPath, s.onMap(h.deleteAll), mapWrite, ownState, "Delete the keys of a map that begin with a prefix, which must not be empty", "prefix", nil, api.MapDeleted{}},
+		{"DELETE", mapKeysPath, s.onMap(h.deleteAll), mapWrite, ownState, "Delete the keys of a map that begin with a prefix, which must not be empty, or with all every key", "prefix all", nil, api.MapDeleted{}},
 		{"GET", mapBackupPath, s.onMap(h.backup), mapRead, ownState, "A backup of a map, in the format of package shard", "", nil, nil},
 		{"PUT", mapRestorePath, s.onMap(h.restore), mapWrite, ownState, "Write the keys of the backup in the body to a map", "", anyBytes, struct{}{}},
 	}
@@ -93,7 +93,6 @@ var mapErrors = []struct {
 	reason api.Reason
 }{
 	{maps.ErrNotExposed, http.StatusForbidden, api.ReasonMapClosed},
-	{maps.ErrCondition, http.StatusPreconditionFailed, api.ReasonPrecondition},
 	{maps.ErrNoInteger, http.StatusConflict, api.ReasonNoSum},
 	{maps.ErrOverflow, http.StatusConflict, api.ReasonNoSum},
 	{maps.ErrUnknown, http.StatusServiceUnavailable, api.ReasonUnknownMap},
@@ -101,7 +100,7 @@ var mapErrors = []struct {
 	{shard.ErrTooLarge, http.StatusRequestEntityTooLarge, api.ReasonValueLimit},
 	{shard.ErrUnavailable, http.StatusServiceUnavailable, api.ReasonUnavailable},
 	{shard.ErrTaken, http.StatusServiceUnavailable, api.ReasonUnavailable},
-	{hearsay.ErrTooOld, http.StatusServiceUnavailable, api.ReasonUnavailable},
+	{hearsay.ErrTooOld, http.StatusServiceUnavailable, api.ReasonTooOld},
 	{hearsay.ErrDiskDegraded, http.StatusServiceUnavailable, api.ReasonUnavailable},
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, api.ReasonUnavailable},
 	{shard.ErrClosed, http.StatusServiceUnavailable, api.ReasonClosed},
@@ -201,14 +200,35 @@ func namesETag(list []string, etag string) bool {
 	return etag != "" && (slices.Contains(list, etag) || slices.Contains(list, "*"))
 }
 
-func (p preconditions) matches(etag string) bool { return p.match == nil || namesETag(p.match, etag) }
+func failedCondition(why string) error {
+	return refuse(http.StatusPreconditionFailed, api.ReasonPrecondition, why)
+}
+
+// checkMatch returns an error unless If-Match holds.
+func (p preconditions) checkMatch(etag string) error {
+	switch {
+	case p.match == nil || namesETag(p.match, etag):
+		return nil
+	case etag == "":
+		return failedCondition("If-Match does not hold: the key does not exist")
+	}
+	return failedCondition("If-Match does not hold: the key has another ETag")
+}
 
 // ofWrite returns the condition of a write.
 func (p preconditions) ofWrite() maps.Condition {
 	if p.match == nil && p.noneMatch == nil {
 		return nil
 	}
-	return func(etag string) bool { return p.matches(etag) && !namesETag(p.noneMatch, etag) }
+	return func(etag string) error {
+		switch err := p.checkMatch(etag); {
+		case err != nil, !namesETag(p.noneMatch, etag):
+			return err
+		case slices.Contains(p.noneMatch, "*"):
+			return failedCondition("the key already exists")
+		}
+		return failedCondition("If-None-Match does not hold: the key has that ETag")
+	}
 }
 
 // isNews reports whether a key differs from what its reader has. A reader that names no ETag takes the key for missing.
@@ -237,8 +257,8 @@ func (h *hearsayMapKeys) get(w http.ResponseWriter, r *http.Request, m maps.Map)
 		return refuse(http.StatusNotFound, api.ReasonUnknownKey, "no such key: "+quote(key))
 	}
 	latest := &values[0]
-	if !p.matches(latest.ETag) {
-		return maps.ErrCondition
+	if err := p.checkMatch(latest.ETag); err != nil {
+		return err
 	}
 	describeValue(w.Header(), latest)
 	switch {

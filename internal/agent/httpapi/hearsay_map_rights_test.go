@@ -62,3 +62,33 @@ func TestAWatchAndABatchEndWithTheirToken(t *testing.T) {
 		}
 	})
 }
+
+func TestAWatchAndABatchEndWhenTheOneTokenIsReplaced(t *testing.T) {
+	withMapAgents(t, 1, 1, maps.Config{}, func(t *testing.T, _ *hearsaytest.Cluster, agents []*mapAgent) {
+		server := agents[0].server
+		server.SetToken(master)
+		body, sender := io.Pipe()
+		watch, batch := httptest.NewRecorder(), httptest.NewRecorder()
+		var requests sync.WaitGroup
+		requests.Go(func() { server.ServeHTTP(watch, from(outsider, "GET", api.MapsPath+"m/keys?watch&token="+master)) })
+		requests.Go(func() {
+			r := from(outsider, "PUT", api.MapsPath+"m/keys?token="+master)
+			r.Body = body
+			server.ServeHTTP(batch, r)
+		})
+		_, err := io.WriteString(sender, linesOf("before", 2, "v"))
+		check(t, err)
+		time.Sleep(time.Second)
+		server.SetToken("another-token-of-some-length")
+		_, err = io.WriteString(sender, linesOf("after", 2, "v"))
+		check(t, err)
+		requests.Wait()
+
+		if p := problemIn(t, batch.Body); batch.Code != http.StatusUnauthorized || p.Written != 2 {
+			t.Errorf("the batch ends with %d %+v", batch.Code, p)
+		}
+		if !strings.Contains(watch.Body.String(), `{"current":true}`) {
+			t.Errorf("the watch has got %q", watch.Body)
+		}
+	})
+}

@@ -18,10 +18,14 @@ const readerPatience = 5 * time.Minute
 
 // checkShards fails if a shard of a map is unavailable, while the answer can still have a status for that.
 func checkShards(r *http.Request, m maps.Map) error {
+	_, err := countKeys(r, m)
+	return err
+}
+
+func countKeys(r *http.Request, m maps.Map) (int, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), mapPatience)
 	defer cancel()
-	_, err := m.Len(ctx)
-	return err
+	return m.Len(ctx)
 }
 
 // backup writes the file of [shard.Map.Backup]. If that fails on the way, it breaks the connection, so that no client takes the part for the whole.

@@ -32,6 +32,9 @@ func (e *LineError) Error() string {
 	return fmt.Sprintf("line %d: %v", e.Line, e.Err)
 }
 
+// ErrNoJSON means that a batch is empty or blank. It has not even an empty array, so the program that should have made it may have failed.
+var ErrNoJSON = errors.New("the input is empty")
+
 var (
 	errLongLine  = fmt.Errorf("the entry is longer than %d bytes", lineMax)
 	errNoObject  = errors.New(`want an object such as {"key": "…", "value": "…"}`)
@@ -44,7 +47,7 @@ var (
 // ReadLines yields the entries of a batch while it reads them, in bounded memory. The batch consists of JSON objects, or of arrays of
 // them, with any white space and in any encoding of package plaintext. The last line of a listing is skipped, unless it has an error.
 //
-// The Value of an entry is never nil, and is valid only until the next one is read. An error ends the sequence. It is either that of the reader, or a [*LineError].
+// The Value of an entry is never nil, and is valid only until the next one is read. An error ends the sequence. It is that of the reader, [ErrNoJSON], or a [*LineError].
 func ReadLines(from io.Reader) iter.Seq2[shard.Entry[[]byte], error] {
 	return func(yield func(shard.Entry[[]byte], error) bool) {
 		r := &lineReader{source: plaintext.NewReader(from), value: []byte{}}
@@ -53,6 +56,9 @@ func ReadLines(from io.Reader) iter.Seq2[shard.Entry[[]byte], error] {
 		for {
 			e, err := r.next()
 			if errors.Is(err, io.EOF) {
+				if r.begin == 0 {
+					yield(shard.Entry[[]byte]{}, ErrNoJSON)
+				}
 				return
 			}
 			if err != nil {
@@ -148,8 +154,6 @@ func (r *lineReader) object() (e shard.Entry[[]byte], _ error) {
 		return e, errors.New("the entry has no key")
 	case !f.hasValue:
 		return e, errors.New("the entry has no value")
-	case f.key == "":
-		return e, errors.New("the key is empty")
 	case len(f.key) > shard.KeyMax:
 		return e, fmt.Errorf("the key is longer than %d bytes", shard.KeyMax)
 	case len(r.value) > shard.ValueMax:

@@ -74,7 +74,6 @@ func TestABadLineHasItsNumberAndItsCause(t *testing.T) {
 		`"b"`:                      "want an object",
 		`{}`:                       "no key",
 		`{"key":"b"}`:              "no value",
-		`{"key":"","value":"2"}`:   "the key is empty",
 		`{"key":7,"value":"2"}`:    `"key": want a string`,
 
 		`{"key":"b","value":null}`:                          `"value": want a string`,
@@ -126,11 +125,11 @@ func TestAFailedReadIsNeitherABadLineNorTheEnd(t *testing.T) {
 }
 
 func FuzzALineIsTheJSONOfItsEntryAndReadsBack(f *testing.F) {
-	f.Add("k", []byte{}, int64(0))
+	f.Add("", []byte{}, int64(0))
 	f.Add("\xff\"", []byte("<é\u2028\u2029\\\n\x7f"), int64(1893456000_000001))
 	f.Add(strings.Repeat("\x01", shard.KeyMax), make([]byte, shard.ValueMax), int64(1))
 	f.Fuzz(func(t *testing.T, key string, value []byte, micros int64) {
-		if key == "" || len(key) > shard.KeyMax || len(value) > shard.ValueMax {
+		if len(key) > shard.KeyMax || len(value) > shard.ValueMax {
 			t.Skip()
 		}
 		e := shard.Entry[[]byte]{Key: key, Value: append([]byte{}, value...), Found: true, Version: "a-_9"}

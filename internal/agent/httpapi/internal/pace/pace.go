@@ -28,7 +28,8 @@ func Handler(next http.Handler) http.Handler {
 		if r.Body == nil || r.Body == http.NoBody {
 			_ = paced.control.SetReadDeadline(time.Time{})
 		} else {
-			r.Body = &pacedBody{ReadCloser: r.Body, control: paced.control, timed: r.ProtoMajor >= 2}
+			paced.body = &pacedBody{ReadCloser: r.Body, control: paced.control, timed: r.ProtoMajor >= 2}
+			r.Body = paced.body
 		}
 		// In HTTP/1.0, which proxies such as nginx speak, an answer of unknown length ends with its connection.
 		// Only a reset tells the client that it was cut short.
@@ -49,6 +50,7 @@ type pacedWriter struct {
 	control  *http.ResponseController
 	parts    int           // that go out in one write, and have their time together
 	patience time.Duration // the least time for a write
+	body     *pacedBody    // of the request; nil if it has none
 }
 
 // bulkParts is how many parts of a shared answer go out in one write. System calls are most of what its readers cost,
@@ -64,6 +66,16 @@ func WriteInBulk(w http.ResponseWriter) {
 // while it reads. The client's kernel reopens its window only in large steps, so such a client seems to stall for minutes.
 func WaitForReader(w http.ResponseWriter, patience time.Duration) {
 	adjust(w, func(paced *pacedWriter) { paced.patience = patience })
+}
+
+// EndPart counts what has been read of the body of w's request as a whole part, so that the client gets the full time for the next one.
+// It is for a body that consists of records, which may arise slowly.
+func EndPart(w http.ResponseWriter) {
+	adjust(w, func(paced *pacedWriter) {
+		if paced.body != nil {
+			paced.body.left = 0
+		}
+	})
 }
 
 func adjust(w http.ResponseWriter, change func(*pacedWriter)) {
