@@ -195,17 +195,15 @@ func listMap(t *terminal, c *connection, name, prefix string, list mapListing) (
 	listed := newKeyMeter(t, "listed", 0)
 	defer listed.end()
 	err := c.transfer(t, func(ctx context.Context, cl *client.Client, p *progress) error {
-		for e, err := range list(cl.Map(name), ctx, prefix) {
+		for e, err := range inOrder(list(cl.Map(name), ctx, prefix), p) {
 			if err != nil {
 				return err
 			}
 			entries = append(entries, e)
 			listed.add(1)
-			p.renew()
 		}
 		return nil
 	})
-	slices.SortFunc(entries, byKey) // for agents of release 0.12
 	return entries, err
 }
 
@@ -257,11 +255,10 @@ func (c *mapListCmd) printArray(t *terminal, list mapListing) error {
 		encoder.SetIndent("  ", "  ")
 		encoder.SetEscapeHTML(false)
 		before, end := "[", "[]\n"
-		for e, err := range list(cl.Map(c.Name), ctx, c.Start) {
+		for e, err := range inOrder(list(cl.Map(c.Name), ctx, c.Start), p) {
 			if err != nil {
 				return errors.Join(err, out.Flush())
 			}
-			p.renew()
 			var value any = &e
 			if c.Keys {
 				value = e.Key
@@ -278,6 +275,28 @@ func (c *mapListCmd) printArray(t *terminal, list mapListing) error {
 		_, _ = out.WriteString(end) // Flush returns its error
 		return out.Flush()
 	})
+}
+
+// inOrder yields a listing in the order of its keys, and notes its progress. An agent of release 0.12, whose entries have no ETags, neither
+// sorts them nor waits for a slow reader, so they are gathered first.
+func inOrder(listing iter.Seq2[api.MapEntry, error], p *progress) iter.Seq2[api.MapEntry, error] {
+	return func(yield func(api.MapEntry, error) bool) {
+		var unsorted []api.MapEntry
+		for e, err := range listing {
+			p.renew()
+			if err == nil && e.ETag == "" {
+				unsorted = append(unsorted, e)
+			} else if !yield(e, err) || err != nil {
+				return
+			}
+		}
+		slices.SortFunc(unsorted, byKey)
+		for _, e := range unsorted {
+			if !yield(e, nil) {
+				return
+			}
+		}
+	}
 }
 
 // listNamed is the [mapListing] of the keys of --key.
@@ -298,7 +317,7 @@ func (c *mapListCmd) listNamed(m client.Map, ctx context.Context, _ string) iter
 type mapWatchCmd struct {
 	connection
 	Recurse     bool          `help:"Watch all keys that begin with KEY, or without KEY the whole map."`
-	Exec        string        `placeholder:"COMMAND" xor:"output" help:"Run a program immediately and after each change, until interrupted. The program receives the entry on standard input, as --json prints it, or with --recurse all entries, as \"map list --json\" prints them. To use a shell, write sh -c '…'."`
+	Exec        string        `placeholder:"COMMAND" xor:"output" help:"Run a program immediately and after each change, until interrupted. The program receives the entry on standard input, as --json prints it, or with --recurse all entries, as an array like that of \"map list --json\". To use a shell, write sh -c '…'."`
 	ExecTimeout time.Duration `placeholder:"TIME" help:"Stop the --exec program if it runs for longer than this (default: no limit)."`
 	Count       int           `placeholder:"N" help:"Stop after N changes. The initial state of each key counts as a change."`
 	JSON        bool          `name:"json" xor:"output" help:"Print one JSON object per line."`

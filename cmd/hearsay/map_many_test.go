@@ -94,3 +94,25 @@ func TestALongDeletionTimesOutOnlyIfTheAgentFreezes(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyTheListingOfAnOlderAgentIsGatheredAndSorted(t *testing.T) {
+	for etag, want := range map[string]string{"": "read b, read a, print a, print b", `"v"`: "read b, print b, read a, print a"} {
+		var steps []string
+		listing := func(yield func(api.MapEntry, error) bool) {
+			for _, key := range []string{"b", "a"} {
+				steps = append(steps, "read "+key)
+				yield(api.MapEntry{Key: api.Bytes(key), ETag: etag}, nil)
+			}
+		}
+		p := &progress{limit: time.Hour, timer: time.NewTimer(time.Hour)}
+		for e, err := range inOrder(listing, p) {
+			if err != nil {
+				t.Error(err)
+			}
+			steps = append(steps, "print "+string(e.Key))
+		}
+		if got := strings.Join(steps, ", "); got != want {
+			t.Errorf("with the ETag %q: %s", etag, got)
+		}
+	}
+}

@@ -89,13 +89,13 @@ func (b *batchBody) Read(into []byte) (int, error) {
 	if mayEndEntry := bytes.ContainsAny(into[:n], "}\n"); mayEndEntry {
 		pace.EndPart(b.response)
 	}
-	switch {
-	case err == nil:
-		if err = whyInterrupted(b.request); err != nil {
-			n = 0
-		}
-	case !errors.Is(err, io.EOF):
+	hasFailed := err != nil && !errors.Is(err, io.EOF)
+	isPlainEnd := n == 0 && err != nil
+	switch why := whyInterrupted(b.request); {
+	case hasFailed:
 		err = bodyRefusal(err, "the body", api.ReasonBodyLimit)
+	case why != nil && !isPlainEnd: // the last bytes may come together with the end
+		n, err = 0, why
 	}
 	b.hasEnded = err != nil
 	return n, err

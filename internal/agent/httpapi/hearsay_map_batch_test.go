@@ -165,7 +165,10 @@ func TestAClientWritesTheEntriesOfASlowSequenceAsTheyCome(t *testing.T) {
 		a := agents[0]
 		slow := func(yield func(api.MapEntry, error) bool) {
 			count := 0
-			for e := range entriesOf("k", 3, "v", nil) {
+			for e, err := range entriesOf("k", 3, "v", nil) {
+				if err != nil {
+					t.Error(err)
+				}
 				yield(e, nil)
 				time.Sleep(2 * time.Second)
 				count++

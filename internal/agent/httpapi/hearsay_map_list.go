@@ -113,7 +113,7 @@ func writeListing(w http.ResponseWriter, r *http.Request, limit int, keysOnly bo
 		}
 		impatience.Stop()
 		if _, err := w.Write(lines); err != nil {
-			return nil //nolint:nilerr // the client is gone
+			return nil // the client is gone
 		}
 		lines, hasBegun = lines[:0], true
 	}

@@ -129,6 +129,7 @@ func (r *lineReader) next() (shard.Entry[[]byte], error) {
 type lineFields struct {
 	key              string
 	hasKey, hasValue bool
+	isListed         bool // it has an ETag
 	expires          time.Time
 	isListEnd        bool
 	listErr          error // of the listing that this object ends
@@ -152,6 +153,8 @@ func (r *lineReader) object() (e shard.Entry[[]byte], _ error) {
 		return e, nil
 	case !f.hasKey:
 		return e, errors.New("the entry has no key")
+	case f.key == "" && !f.isListed: // it is more likely an unset variable than the key of a program
+		return e, errors.New("the key is empty")
 	case !f.hasValue:
 		return e, errors.New("the entry has no value")
 	case len(f.key) > shard.KeyMax:
@@ -178,7 +181,10 @@ func (r *lineReader) field(f *lineFields) error {
 		f.hasValue = true
 	case "expires":
 		f.expires, err = r.expiry()
-	case "etag", "concurrent", "count", "reason":
+	case "etag":
+		f.isListed = true
+		err = r.json.SkipValue()
+	case "concurrent", "count", "reason":
 		err = r.json.SkipValue()
 	case "complete", "next":
 		f.isListEnd = true

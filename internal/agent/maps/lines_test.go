@@ -74,6 +74,7 @@ func TestABadLineHasItsNumberAndItsCause(t *testing.T) {
 		`"b"`:                      "want an object",
 		`{}`:                       "no key",
 		`{"key":"b"}`:              "no value",
+		`{"key":"","value":"2"}`:   "the key is empty",
 		`{"key":7,"value":"2"}`:    `"key": want a string`,
 
 		`{"key":"b","value":null}`:                          `"value": want a string`,
