@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/shard"
 )
@@ -47,12 +49,21 @@ func BenchmarkWatchAll(b *testing.B) {
 			}
 			current.Wait()
 			b.ResetTimer()
-			before, _ := usage(b)
+			before := cpuTime(b)
 			spread(b, maps, 64, b.N, func(m *shard.Map[string], i int) error { return m.Put(ctx, "hot/"+strconv.Itoa(i), benchValue) })
 			reached.Wait()
-			after, _ := usage(b)
+			after := cpuTime(b)
 			b.StopTimer()
-			b.ReportMetric(1000*(after-before)/float64(b.N), "cpu-µs/op")
+			b.ReportMetric(float64((after-before).Microseconds())/float64(b.N), "cpu-µs/op")
 		})
 	}
+}
+
+// cpuTime returns the CPU time of the process.
+func cpuTime(b *testing.B) time.Duration {
+	var u syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

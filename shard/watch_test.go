@@ -568,12 +568,34 @@ func TestNewWatcherWakesNoOther(t *testing.T) {
 		go f.at(0).WatchAll(ctx, "k")(func(shard.Change[string], error) bool { return true })
 		time.Sleep(time.Second)
 		before := ctx.waits.Load()
-		for range f.at(0).Watch(t.Context(), "k") {
+		for _, err := range f.at(0).Watch(t.Context(), "k") {
+			if err != nil {
+				t.Error(err)
+			}
 			break
 		}
 		track(t, f.at(0).WatchAll, "k").expect("written k v", "current")
 		if wakes := ctx.waits.Load() - before; wakes > 0 {
 			t.Errorf("the other watchers have woken %d times", wakes)
+		}
+	})
+}
+
+func TestAWatchDelaysNoChangeThatComesAlone(t *testing.T) {
+	withFleet(t, 1, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		began, left := time.Now(), 20
+		for _, err := range f.at(0).WatchAll(t.Context(), "") {
+			if err != nil {
+				t.Fatal(err)
+			}
+			if left == 0 {
+				break
+			}
+			left--
+			f.put(0, fmt.Sprint(left), "v")
+		}
+		if took := time.Since(began); took >= 20*time.Millisecond {
+			t.Errorf("20 changes, each after the one before, take %v", took)
 		}
 	})
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
 )
 
-// pollPause is how long a stream waits after it has got changes. A single change is not delayed by it, and frequent ones share a poll,
-// which costs far more than one change in it.
+// pollPause is how long a stream waits after a poll has brought changes of several shards. Frequent changes then share a poll, which costs
+// far more than one change in it. Changes that come one by one are not delayed.
 const pollPause = 5 * time.Millisecond
 
 var errNoAnswer = errors.New("the owner does not answer")
@@ -147,7 +147,7 @@ func (s *stream) subscribe(id uint64) error {
 			return err
 		}
 		hasMore = digest.HasMore
-		if digest.Items != "" && !hasMore {
+		if len(digest.Shards) > 1 && !hasMore {
 			sleep.For(s.ctx, pollPause)
 		}
 	}
