@@ -37,7 +37,7 @@ func (m Map) GetAll(ctx context.Context, keys []string) (map[string]api.MapEntry
 			return true
 		})
 		if err != nil {
-			return nil, err
+			return nil, blameAge(err, api.ReasonBadRequest)
 		}
 	}
 	return entries, nil
@@ -160,6 +160,14 @@ func (u *mapUpload) send(ctx context.Context) {
 
 // lacksBatches reports whether a write of several keys was refused by an agent of release 0.12, which takes it for that of an empty key.
 func lacksBatches(err error) bool { return ReasonOf(err) == api.ReasonBadKey }
+
+// blameAge explains the error of a call that release 0.12 lacks, if it has the reason with which such an agent refuses the call.
+func blameAge(err error, reason api.Reason) error {
+	if ReasonOf(err) == reason {
+		return fmt.Errorf("the agent may be too old for this call, which needs release 0.13: %w", err)
+	}
+	return err
+}
 
 // DeleteAll deletes the keys that begin with a prefix, and returns their number. The agent refuses an empty prefix. The call is
 // no transaction, but it can be repeated. If it fails, more keys than the returned number may have been deleted.

@@ -46,3 +46,12 @@ func TestAnAgentWithoutBatchesStillDeletesAPrefix(t *testing.T) {
 		t.Errorf("PutAll returns %v", err)
 	}
 }
+
+func TestOnlyTheRefusalOfAnOlderAgentIsBlamedOnItsAge(t *testing.T) {
+	for reason, isOld := range map[api.Reason]bool{api.ReasonMethod: true, api.ReasonNoSum: false} {
+		err := blameAge(&Error{Reason: reason}, api.ReasonMethod)
+		if ReasonOf(err) != reason || strings.Contains(err.Error(), "too old") != isOld {
+			t.Errorf("for the reason %s, the error is %v", reason, err)
+		}
+	}
+}

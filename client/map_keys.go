@@ -103,7 +103,8 @@ func ttlQuery(ttl time.Duration) url.Values {
 func (m Map) Add(ctx context.Context, key string, n int64, ttl time.Duration) (sum int64, _ error) {
 	q := ttlQuery(ttl)
 	q.Set("add", strconv.FormatInt(n, 10))
-	return ask[int64](ctx, m.c, http.MethodPost, m.keyPath(key, q), nil)
+	sum, err := ask[int64](ctx, m.c, http.MethodPost, m.keyPath(key, q), nil)
+	return sum, blameAge(err, api.ReasonMethod)
 }
 
 // Delete deletes a key. It is no error if there is none, unless the terms ask for one.

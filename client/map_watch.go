@@ -27,7 +27,7 @@ func (m Map) WatchAll(ctx context.Context, prefix string) iter.Seq2[api.MapChang
 	return func(yield func(api.MapChange, error) bool) {
 		resp, err := m.c.send(ctx, http.MethodGet, withQuery(m.path+"/keys", url.Values{"prefix": {prefix}, "watch": {""}}), nil)
 		if err != nil {
-			yield(api.MapChange{}, err)
+			yield(api.MapChange{}, blameAge(err, api.ReasonBadRequest))
 			return
 		}
 		defer resp.Body.Close()

@@ -28,5 +28,6 @@ func (c *Client) MapLocate(ctx context.Context, name, key string) (api.MapLocati
 // RemoveMap deletes the files of a map at the agents that the request names, unless they hold the map. If it names none, nothing is
 // deleted, and the result has all members with files of the map. It is ordered by name, and has each member's success or failure.
 func (c *Client) RemoveMap(ctx context.Context, name string, r api.MapRemoval) ([]api.MapFiles, error) {
-	return ask[[]api.MapFiles](ctx, c, http.MethodPost, api.Prefix+"maps/"+segment(name)+"/remove", r)
+	files, err := ask[[]api.MapFiles](ctx, c, http.MethodPost, api.Prefix+"maps/"+segment(name)+"/remove", r)
+	return files, blameAge(err, api.ReasonNotFound)
 }
