@@ -152,7 +152,8 @@ func TestAClientWritesReadsAndDeletesManyKeys(t *testing.T) {
 			}
 		}
 		a.want(200, "PUT", "keys", "")
-		a.want(200, "PUT", "keys", `{"key":"","value":"a program may store this key"}`)
+		a.want(400, "PUT", "keys", `{"key":"","value":"of an unset variable"}`)
+		a.want(200, "PUT", "keys", `{"key":"","value":"a program may store this key","etag":"\"v\""}`)
 		if n, err := a.Clear(ctx); n != 3 || err != nil {
 			t.Errorf("Clear has deleted %d keys, with the error %v", n, err)
 		}

@@ -50,10 +50,11 @@ func (h *hearsayMapKeys) list(w http.ResponseWriter, r *http.Request, m maps.Map
 	if err != nil {
 		return err
 	}
-	if err := h.listings.take(r); err != nil {
+	w, endTurn, err := h.listings.takeYielding(w, r)
+	if err != nil {
 		return err
 	}
-	defer h.listings.release()
+	defer endTurn()
 	if r.Method == http.MethodHead {
 		w.Header().Set("Content-Type", jsonLines)
 		return checkShards(r, m)

@@ -1,12 +1,16 @@
 package httpapi
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
@@ -45,6 +49,57 @@ func TestListingsAndBackupsTakeTurns(t *testing.T) {
 		synctest.Wait()
 		close(resume)
 		clients.Wait()
+	})
+}
+
+// breakableWriter is a stalledWriter whose write fails if its deadline is moved into the past.
+type breakableWriter struct {
+	*httptest.ResponseRecorder
+	ctx   context.Context
+	abort context.CancelFunc
+}
+
+func (w breakableWriter) Write([]byte) (int, error) {
+	<-w.ctx.Done()
+	return 0, os.ErrDeadlineExceeded
+}
+
+func (w breakableWriter) SetWriteDeadline(deadline time.Time) error {
+	if !deadline.IsZero() && deadline.Before(time.Now()) {
+		w.abort()
+	}
+	return nil
+}
+
+func TestAStalledListingGivesWayOnlyToARequestThatWaits(t *testing.T) {
+	withMapAgents(t, 1, 1, maps.Config{}, func(t *testing.T, _ *hearsaytest.Cluster, agents []*mapAgent) {
+		a := agents[0]
+		a.put("k", "v")
+		all, abortAll := context.WithCancel(t.Context())
+		var clients sync.WaitGroup
+		defer clients.Wait()
+		defer abortAll()
+		var ended atomic.Int64
+		for range listingsMax {
+			r := httptest.NewRequestWithContext(t.Context(), "GET", "http://localhost"+api.MapsPath+"m/keys", nil)
+			r.RemoteAddr = "127.0.0.1:5"
+			w := breakableWriter{ResponseRecorder: httptest.NewRecorder()}
+			w.ctx, w.abort = context.WithCancel(all)
+			clients.Go(func() {
+				a.server.ServeHTTP(w, r)
+				ended.Add(1)
+			})
+		}
+		synctest.Sleep(time.Minute)
+		if n := ended.Load(); n != 0 {
+			t.Errorf("%d listings have ended although nobody waits", n)
+		}
+		a.want(http.StatusOK, "GET", "backup", "")
+		a.want(http.StatusOK, "GET", "keys", "")
+		synctest.Wait()
+		if n := ended.Load(); n != 1 {
+			t.Errorf("%d listings have ended for one turn", n)
+		}
 	})
 }
 
