@@ -57,7 +57,8 @@ func cutKeys(keys []string) (q url.Values, rest []string) {
 
 // PutAll writes the Key, Value and Expires of any number of entries, and returns how many it has written. It takes the result of
 // [Map.All], and so can copy a map. The later of two equal keys wins, and entries that have expired are skipped. The TTL is for those without
-// an expiry, as in [MapTerms]. A nil Value is an error, so that the result of [Map.Keys] cannot empty the values.
+// an expiry, as in [MapTerms]. With a TTL of 0, such an entry stays permanent if it has an ETag, even in a map that has a TTL.
+// A nil Value is an error, so that the result of [Map.Keys] cannot empty the values.
 //
 // PutAll sends a request when it has collected about 512 KiB, or an entry has waited for a second. So the sequence may be slow or endless,
 // and it may reuse its slices. PutAll is no transaction, but it can be repeated. If the sequence has an error, PutAll writes the earlier
@@ -115,7 +116,7 @@ func (u *mapUpload) add(ctx context.Context, e *api.MapEntry) error {
 	case u.part.Len() == 0:
 		u.linger.Reset(mapLinger)
 	}
-	if err := json.NewEncoder(u.part).Encode(&api.MapEntry{Key: e.Key, Value: e.Value, Expires: e.Expires.UTC()}); err != nil {
+	if err := json.NewEncoder(u.part).Encode(&api.MapEntry{Key: e.Key, Value: e.Value, Expires: e.Expires.UTC(), ETag: e.ETag}); err != nil {
 		return fmt.Errorf("entry %d: %w", u.added+1, err)
 	}
 	u.added++

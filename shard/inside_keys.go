@@ -52,12 +52,15 @@ func (inside) Put(ctx context.Context, m *Map[[]byte], key string, value []byte)
 }
 
 // PutEntries is [Map.PutAll] with an expiry for each key, and returns how many it has written. An entry without an expiry gets that of
-// the map's terms, and one that has expired is skipped. An error of the sequence ends the call, after the earlier entries are written.
+// the map's terms. If those name none, it gets the map's TTL, unless it has a version. One that has expired is skipped.
+// An error of the sequence ends the call, after the earlier entries are written.
 func (inside) PutEntries(ctx context.Context, m *Map[[]byte], entries iter.Seq2[Entry[[]byte], error]) (int, error) {
 	written, err := m.writeAll(ctx, func(w *call.Writer, expiry message.Expiry) error {
 		for e, err := range entries {
 			switch {
 			case err != nil:
+			case e.Expires.IsZero() && e.Version != "" && expiry == 0: // it is the copy of a permanent key
+				err = w.Put(e.Key, e.Value, message.After(Forever))
 			case e.Expires.IsZero():
 				err = w.Put(e.Key, e.Value, expiry)
 			case e.Expires.After(time.Now()):

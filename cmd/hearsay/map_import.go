@@ -90,7 +90,7 @@ func entriesIn(input io.Reader, count *int) iter.Seq2[api.MapEntry, error] {
 			if errors.Is(err, io.ErrUnexpectedEOF) { // of gzip, and no sign of an agent that is gone
 				err = errors.New("the compressed input is truncated")
 			}
-			if !yield(api.MapEntry{Key: api.Bytes(e.Key), Value: e.Value, Expires: e.Expires}, err) {
+			if !yield(maps.EntryOf(e), err) {
 				return
 			}
 			*count++

@@ -392,3 +392,18 @@ func TestACounterWorksInTheMapOfAProgram(t *testing.T) {
 		agents[1].want(409, "POST", "keys/n?add=9223372036854775807", "")
 	})
 }
+
+func TestTheCopyOfAPermanentKeyStaysPermanent(t *testing.T) {
+	withMapAgents(t, 1, 1, maps.Config{TTL: time.Minute}, func(t *testing.T, _ *hearsaytest.Cluster, agents []*mapAgent) {
+		a := agents[0]
+		a.want(200, "PUT", "keys/listed?ttl=never", "v")
+		if _, err := a.PutAll(t.Context(), a.All(t.Context(), ""), 0); err != nil {
+			t.Fatal(err)
+		}
+		a.want(200, "PUT", "keys", `{"key":"plain","value":"v"}`)
+		a.want(200, "PUT", "keys?ttl=1m", `{"key":"overridden","value":"v","etag":"\"v\""}`)
+		time.Sleep(2 * time.Minute)
+		a.has("listed", "v")
+		a.hasKeys("", 1)
+	})
+}

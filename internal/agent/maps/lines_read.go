@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"strings"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
@@ -129,7 +130,7 @@ func (r *lineReader) next() (shard.Entry[[]byte], error) {
 type lineFields struct {
 	key              string
 	hasKey, hasValue bool
-	isListed         bool // it has an ETag
+	version          shard.Version // set in the line of a listing
 	expires          time.Time
 	isListEnd        bool
 	listErr          error // of the listing that this object ends
@@ -153,7 +154,7 @@ func (r *lineReader) object() (e shard.Entry[[]byte], _ error) {
 		return e, nil
 	case !f.hasKey:
 		return e, errors.New("the entry has no key")
-	case f.key == "" && !f.isListed: // it is more likely an unset variable than the key of a program
+	case f.key == "" && f.version == "": // it is more likely an unset variable than the key of a program
 		return e, errors.New("the key is empty")
 	case !f.hasValue:
 		return e, errors.New("the entry has no value")
@@ -162,7 +163,7 @@ func (r *lineReader) object() (e shard.Entry[[]byte], _ error) {
 	case len(r.value) > shard.ValueMax:
 		return e, fmt.Errorf("the value is longer than %d bytes", shard.ValueMax)
 	}
-	return shard.Entry[[]byte]{Key: f.key, Value: r.value, Found: true, Expires: f.expires}, nil
+	return shard.Entry[[]byte]{Key: f.key, Value: r.value, Found: true, Expires: f.expires, Version: f.version}, nil
 }
 
 // field reads one field. It refuses an unknown one, which may be a mistyped expiry, or show that the file has another format.
@@ -182,8 +183,8 @@ func (r *lineReader) field(f *lineFields) error {
 	case "expires":
 		f.expires, err = r.expiry()
 	case "etag":
-		f.isListed = true
-		err = r.json.SkipValue()
+		r.scratch, err = r.text(r.scratch[:0], errNoBytes)
+		f.version = shard.Version(strings.Trim(string(r.scratch), `"`))
 	case "concurrent", "count", "reason":
 		err = r.json.SkipValue()
 	case "complete", "next":

@@ -144,7 +144,6 @@ func FuzzALineIsTheJSONOfItsEntryAndReadsBack(f *testing.F) {
 			t.Errorf("the line is %.200q, with the error %v", line, err)
 		}
 		count := 0
-		e.Version = ""
 		for read, err := range ReadLines(bytes.NewReader(bytes.Repeat(line, 2))) {
 			count++
 			if err != nil || !reflect.DeepEqual(read, e) {
