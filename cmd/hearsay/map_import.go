@@ -17,7 +17,7 @@ import (
 
 type mapImportCmd struct {
 	connection
-	TTL  *time.Duration `name:"ttl" type:"ttl" placeholder:"TIME" help:"Time after which the entries without an expiry expire, or never (default: the TTL of the map)."`
+	TTL  *time.Duration `name:"ttl" type:"ttl" placeholder:"TIME" help:"Time after which the entries without an expiry expire, or never (default: the TTL of the map, but permanent keys of a listing stay permanent)."`
 	JSON bool           `name:"json" help:"Print JSON."`
 	namedMap
 	File source `arg:"" optional:"" help:"The file to read (default: standard input)."`

@@ -50,17 +50,16 @@ func (h *hearsayMapKeys) list(w http.ResponseWriter, r *http.Request, m maps.Map
 	if err != nil {
 		return err
 	}
-	w, endTurn, err := h.listings.takeYielding(w, r)
-	if err != nil {
+	if err := h.listings.take(r); err != nil {
 		return err
 	}
-	defer endTurn()
+	defer h.listings.release()
 	if r.Method == http.MethodHead {
 		w.Header().Set("Content-Type", jsonLines)
 		return checkShards(r, m)
 	}
 	pace.WaitForReader(w, readerPatience)
-	return writeListing(w, r, limit, keysOnly, func(ctx context.Context) mapEntries {
+	return writeListing(h.listings.yielding(w), r, limit, keysOnly, func(ctx context.Context) mapEntries {
 		if q.Has("after") {
 			return m.After(ctx, q.Get("prefix"), q.Get("after"))
 		}

@@ -49,23 +49,16 @@ func (t turns) take(r *http.Request) error {
 
 func (t turns) release() { <-t.running }
 
-// takeYielding is take for a response that waits long for its reader, and that the reader can ask for again. While other requests wait
-// for a turn, the returned writer fails if its reader has stalled. release may be called more than once.
-func (t turns) takeYielding(w http.ResponseWriter, r *http.Request) (_ http.ResponseWriter, release func(), _ error) {
-	if err := t.take(r); err != nil {
-		return nil, nil, err
-	}
-	yielding := &yieldingWriter{ResponseWriter: w, blocked: t.blocked}
-	return yielding, sync.OnceFunc(func() {
-		t.blocked.forget(yielding)
-		t.release()
-	}), nil
+// yielding returns a writer for a response that has a turn, waits long for its reader, and can be continued by another request. While
+// other requests wait for a turn, its write fails if the reader has stalled.
+func (t turns) yielding(w http.ResponseWriter) http.ResponseWriter {
+	return &yieldingWriter{w, t.blocked}
 }
 
 // stallMin is how long a write must have waited for its reader before it gives way. It leaves time within mapPatience to use the turn.
 const stallMin = mapPatience / 2
 
-// blockedWrites has the writes in progress of the responses that have turns.
+// blockedWrites has the writes in progress of the responses that yield their turns.
 type blockedWrites struct {
 	mu    sync.Mutex
 	since map[*yieldingWriter]time.Time
@@ -88,43 +81,22 @@ func (all *blockedWrites) breakOldest() {
 	}
 }
 
-// forget leaves a response alone from now on.
-func (all *blockedWrites) forget(w *yieldingWriter) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	w.isForgotten = true
-	delete(all.since, w)
-}
-
-// during notes a write of a response while that is in progress.
-func (all *blockedWrites) during(w *yieldingWriter, write func()) {
-	all.mu.Lock()
-	if !w.isForgotten {
-		all.since[w] = time.Now()
-	}
-	all.mu.Unlock()
-	write()
-	all.mu.Lock()
-	delete(all.since, w)
-	all.mu.Unlock()
-}
-
 type yieldingWriter struct {
 	http.ResponseWriter
-	blocked     *blockedWrites
-	isForgotten bool // guarded by the mutex of blocked
+	blocked *blockedWrites
 }
 
 // Write implements http.ResponseWriter.
-func (w *yieldingWriter) Write(b []byte) (n int, err error) {
-	w.blocked.during(w, func() { n, err = w.ResponseWriter.Write(b) })
+func (w *yieldingWriter) Write(b []byte) (int, error) {
+	all := w.blocked
+	all.mu.Lock()
+	all.since[w] = time.Now()
+	all.mu.Unlock()
+	n, err := w.ResponseWriter.Write(b)
+	all.mu.Lock()
+	delete(all.since, w)
+	all.mu.Unlock()
 	return n, err
-}
-
-// FlushError is for http.ResponseController.
-func (w *yieldingWriter) FlushError() (err error) {
-	w.blocked.during(w, func() { err = http.NewResponseController(w.ResponseWriter).Flush() })
-	return err
 }
 
 // Unwrap is for http.ResponseController.

@@ -26,10 +26,10 @@ func (h *hearsayMapKeys) watch(w http.ResponseWriter, r *http.Request, m maps.Ma
 		return nil
 	}
 	// The present entries cost as much as a listing. An outage may last long, so it also ends the turn.
-	w, endTurn, err := h.listings.takeYielding(w, r)
-	if err != nil {
+	if err := h.listings.take(r); err != nil {
 		return err
 	}
+	endTurn := sync.OnceFunc(h.listings.release)
 	defer endTurn()
 	h.waiters.streams.Add(1)
 	defer h.waiters.streams.Add(-1)

@@ -39,7 +39,8 @@ func (m Map) ReadAll(ctx context.Context, keys []string) iter.Seq2[shard.Entry[[
 }
 
 // WriteAll writes entries in batches, and returns their number. It skips those that have expired. The TTL is for those without an expiry,
-// and 0 means that of the map. If the sequence has an error, the earlier entries are written, and no later one.
+// and 0 means that of the map, except that an entry with a version then stays permanent. If the sequence has an error, the earlier
+// entries are written, and no later one.
 func (m Map) WriteAll(ctx context.Context, entries iter.Seq2[shard.Entry[[]byte], error], ttl time.Duration) (written int, _ error) {
 	return inside.PutEntries(ctx, m.On(shard.Terms{TTL: ttl}), entries)
 }
