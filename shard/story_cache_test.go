@@ -2,7 +2,6 @@ package shard_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -31,6 +30,7 @@ type storyCache struct {
 	mu            sync.Mutex
 	random        *rand.Rand // for the times of loads
 	maps          map[int]*shard.Map[string]
+	nodes         map[*shard.Map[string]]*hearsay.Node
 	revisions     map[string]int
 	invalidations map[string][]cacheCall // that have succeeded, with the revision that the source had before them
 	reads         []cacheCall
@@ -54,6 +54,7 @@ func newStoryCache(t *testing.T, random *rand.Rand, guest int) *storyCache {
 	return &storyCache{
 		t: t, guest: guest, copies: 1 + random.IntN(3), nearTTL: oneOf(random, 50*time.Millisecond, 2*time.Second), nearAt: random.IntN(2),
 		random: rand.New(rand.NewPCG(random.Uint64(), 0)),
+		nodes:  map[*shard.Map[string]]*hearsay.Node{},
 		maps:   map[int]*shard.Map[string]{}, revisions: map[string]int{}, invalidations: map[string][]cacheCall{},
 	}
 }
@@ -75,13 +76,20 @@ func (c *storyCache) open(ctx context.Context, i int, node *hearsay.Node) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.maps[i] = m
+	c.maps[i], c.nodes[m] = m, node
 }
 
 func (c *storyCache) at(i int) *shard.Map[string] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.maps[i]
+}
+
+// nodeOf returns the node of a map. During a restart, that is not the one that the cluster has under the same number.
+func (c *storyCache) nodeOf(m *shard.Map[string]) *hearsay.Node {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.nodes[m]
 }
 
 // load reads the source and then takes its time, so the result may be outdated when it arrives.
@@ -201,7 +209,7 @@ func (c *storyCache) run(i int, m *shard.Map[string], call func() error) (cacheC
 
 // readCache reads one key with Get, or several with GetAll. Whatever the faults, that may fail only because its own node has ended.
 func (s *story) readCache(i int, keys ...string) {
-	c, m, node := s.cache, s.cache.at(i), s.Node(i)
+	c, m := s.cache, s.cache.at(i)
 	if m == nil {
 		return
 	}
@@ -217,9 +225,7 @@ func (s *story) readCache(i int, keys ...string) {
 		return err
 	})
 	if err != nil {
-		_, hasEnded := s.ended.Load(lifeOf(node.Self()))
-		isOfEarlierRun := errors.Is(err, shard.ErrClosed) && m != c.at(i)
-		if !hasEnded && !isOfEarlierRun {
+		if _, hasEnded := s.ended.Load(lifeOf(c.nodeOf(m).Self())); !hasEnded {
 			s.t.Errorf("a read of %v fails at n%d after %v, although the source works: %v", keys, i, time.Since(made.from), err)
 		}
 		return

@@ -98,7 +98,9 @@ func (s *story) attempt(i int, name string, run func(context.Context, *shard.Map
 
 	_, hasEnded := s.ended.Load(lifeOf(node.Self()))
 	metOutage := outages%2 == 1 || outages != s.outages.Load()
-	e.isExcused = hasEnded || metOutage || (s.limited && errors.Is(e.err, shard.ErrFull))
+	// If the owner is lost during a conditional write, and the key has changed since, nobody can tell whether the write came first.
+	isUndecidable := (name == "PutIf" || name == "DeleteIf") && errors.Is(e.err, shard.ErrUncertain) && strings.Contains(e.err.Error(), "its owner has changed")
+	e.isExcused = hasEnded || metOutage || isUndecidable || (s.limited && errors.Is(e.err, shard.ErrFull))
 	switch {
 	case errors.Is(e.err, shard.ErrChanged):
 		s.seen.add("ErrChanged")
