@@ -131,6 +131,9 @@ type roster struct {
 	client   *client.Client
 	timeout  time.Duration // of one request
 	warned   bool          // that the token may not read a member
+
+	// forHandler says that the reader gets a member's tags, and not the key and the value of an event.
+	forHandler bool
 }
 
 // assume makes the present members known without telling of them.
@@ -172,7 +175,8 @@ func (r *roster) news(stream iter.Seq2[api.Event, error]) iter.Seq2[api.Event, e
 	}
 }
 
-// tells is [lives.isNews] for any event. It also notes the present tags of the member.
+// tells is [lives.isNews] for any event. It also notes the present tags of the member. Those may be ahead of the
+// stream, so a handler is not told of a change of metadata that leaves the tags as it knows them.
 func (r *roster) tells(e *api.Event) bool {
 	if e.Member == nil {
 		return true
@@ -181,6 +185,7 @@ func (r *roster) tells(e *api.Event) bool {
 		return false
 	}
 	now := r.lives[e.Member.ID]
+	known := now.tags
 	_ = persist(r.t, r.patience, r.timeout, func(ctx context.Context) (err error) { // tagsOf has no other errors
 		if now.tags, err = r.tagsOf(ctx, e.Member.ID); errors.Is(err, client.ErrUnavailable) {
 			return nil // the stream has ended too, and the next list brings them
@@ -188,7 +193,8 @@ func (r *roster) tells(e *api.Event) bool {
 		return err
 	})
 	r.lives[e.Member.ID] = now
-	return true
+	repeatsTags := r.forHandler && e.Key != "" && now.tags == known
+	return !repeatsTags
 }
 
 // list returns the members that the agent knows, and whether it has met its cluster.

@@ -111,3 +111,25 @@ func TestACommandThatWaitsForALateAgentNamesItsTimeout(t *testing.T) {
 		}
 	})
 }
+
+func TestAHandlerIsNotToldOfTagsThatItKnows(t *testing.T) {
+	r, _ := rosterAt(t, func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `[{"key": "role", "value": "db"}]`)
+	}, "a")
+	a := &api.Member{ID: "a", Name: "a"}
+	for i, step := range []struct {
+		event            api.Event
+		forHandler, want bool
+	}{
+		{api.Event{Kind: "fact-set", Key: "role", Member: a}, true, true},
+		{api.Event{Kind: "fact-set", Key: "role", Member: a}, true, false},
+		{api.Event{Kind: "fact-deleted", Key: "rack", Member: a}, true, false},
+		{api.Event{Kind: "updated", Member: a}, true, true}, // a restart
+		{api.Event{Kind: "fact-set", Key: "role", Member: a}, false, true},
+	} {
+		r.forHandler = step.forHandler
+		if told := r.tells(&step.event); told != step.want {
+			t.Errorf("step %d: told %t", i, told)
+		}
+	}
+}
