@@ -16,9 +16,10 @@ func WithShards[V any](opts Options[V], shards int) Options[V] {
 	return opts
 }
 
-// WithDisk returns options for a map whose files are on another file system.
+// WithDisk returns options for a map whose files are on another file system, of unknown size.
 func WithDisk[V any](opts Options[V], fs snapshot.AppendFS) Options[V] {
 	opts.fs = fs
+	opts.space = func(string) diskspace.Space { return diskspace.Space{} }
 	return opts
 }
 

@@ -177,12 +177,11 @@ var onViolation func(error)
 func (o Options[V]) config(name string, values coder[V]) host.Config {
 	cfg := host.Config{
 		Name: name, Shards: cmp.Or(o.shards, shardsDefault), Copies: cmp.Or(o.Copies, copiesDefault), TTL: o.TTL, NearTTL: o.NearTTL,
-		MaxBytes: o.MaxBytes, ProcessLimit: memlimit.OfProcess, InMemory: o.InMemory, Cache: o.Cache, FS: o.fs,
+		MaxBytes: o.MaxBytes, ProcessLimit: memlimit.OfProcess, InMemory: o.InMemory, Cache: o.Cache, FS: o.fs, Space: diskspace.Of,
 		Agent: o.isAgent, Exposed: o.Exposed, OnViolation: onViolation,
 	}
 	if cfg.FS == nil {
 		cfg.FS, _ = snapshot.OS().(snapshot.AppendFS) // it is one
-		cfg.Space = diskspace.Of
 	}
 	if o.processLimit > 0 {
 		cfg.ProcessLimit = func() int64 { return o.processLimit }
