@@ -204,6 +204,9 @@ func (t *Timeline) compareLive(members []hearsay.Member, now time.Time) {
 		}
 		old := t.hosts.of(m.Name)
 		began := notAfter(time.Unix(0, int64(m.Epoch)*int64(member.EpochResolution)), now)
+		if began.Before(t.lastRun) && !m.MetaOverdue { // it has not restarted, so no instance is about to come back
+			t.removeUnlisted(m.Name)
+		}
 		isNewRun := old.Epoch < m.Epoch && !t.lastRun.IsZero() && began.After(t.lastRun)
 		switch {
 		case m.Self: // its starts have entries of their own

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +22,8 @@ type offering struct {
 	*rig
 	services []string       // for its next start
 	status   catalog.Status // of their checks
+
+	offered atomic.Pointer[catalog.Catalog] // of its present run
 }
 
 const offerer = 1
@@ -59,6 +62,7 @@ func (o *offering) offer(ctx context.Context, i int, node *hearsay.Node) {
 		o.t.Error(err)
 	}
 	c.Run(nil)
+	o.offered.Store(c)
 	<-ctx.Done()
 }
 
@@ -227,6 +231,16 @@ func TestServicesThatChangeWhileTheAgentIsDownAreRecorded(t *testing.T) {
 		})
 		o.expectLife("B has restarted")
 		o.expectServices("B offers the service web", "B no longer offers the service db")
+	})
+}
+
+func TestARemovalWhileTheAgentWasDownIsRecordedWhenItHasLoaded(t *testing.T) {
+	withOfferer(t, true, func(o *offering) {
+		o.down(func() { check(o.t, o.offered.Load().Deregister("db")) })
+		o.watch(5 * time.Second)
+		got := slices.DeleteFunc(read(o.t, o.Timeline, Query{}).Entries, func(e Entry) bool { return e.Service == "" })
+		o.compare(got, []string{"B no longer offers the service db"})
+		o.expectServices("B no longer offers the service db")
 	})
 }
 

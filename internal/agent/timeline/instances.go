@@ -107,6 +107,15 @@ func (t *Timeline) removeInstance(node string, in instance, at time.Time) {
 	}
 }
 
+// removeUnlisted records the removal of each instance of a node that the catalog lacks.
+func (t *Timeline) removeUnlisted(node string) {
+	for _, in := range slices.Clone(t.hosts.of(node).Instances) {
+		if at, isUnlisted := t.hosts.unlisted[instanceKey{node, in.ID}]; isUnlisted {
+			t.removeInstance(node, in, at)
+		}
+	}
+}
+
 func (t *Timeline) noteAdded(c *services.Change, now time.Time, isLoading bool) {
 	in := instance{ID: c.NewService.ID, Service: c.NewService.Name, member: c.Member}
 	old := t.hosts.of(c.Node)
