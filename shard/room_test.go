@@ -211,3 +211,17 @@ func TestShortDisksRefuseNewKeysOnlyIfTooFewOthersHaveRoom(t *testing.T) {
 		})
 	}
 }
+
+func TestAWriteWaitsForTheStandInOfADiskThatHasJustRunShort(t *testing.T) {
+	withDisks(t, 3, shard.Options[string]{Copies: 2}, func(t *testing.T, f *fleet) {
+		owner := f.homes("k")[0]
+		f.disk(owner).edit(func(d *disk) { d.isShort = true })
+		value := "v"
+		for began := time.Now(); time.Since(began) < time.Second; value += "v" {
+			f.put(owner, "k", value)
+		}
+		if homes := f.homes("k"); len(homes) != 3 {
+			t.Errorf("the key is at %v, and has no stand-in", homes)
+		}
+	})
+}

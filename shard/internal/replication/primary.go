@@ -157,6 +157,7 @@ func (p *Primary) FullFollower() Peer {
 
 // WhoLacksSpace returns a member whose disk is short of space, if too few of the shard's disks have room for more data. Otherwise it
 // returns nil. Two disks are enough, or one if at most two members have any. isShort is set if this member's own disk is short.
+// The followers count as the layout has them, since only that has added the stand-ins.
 func (p *Primary) WhoLacksSpace(isShort bool) (short *place.Status) {
 	v := p.shard.view
 	all, withRoom := 0, 0
@@ -173,8 +174,8 @@ func (p *Primary) WhoLacksSpace(isShort bool) (short *place.Status) {
 	}
 	count(&v.Self, isShort)
 	for _, f := range p.followers {
-		if status := f.peer.Status(); f.counts() {
-			count(status, status.Short)
+		if f.counts() {
+			count(&f.status, f.status.Short)
 		}
 	}
 	needed := min(all, 2)
@@ -254,7 +255,7 @@ func (p *Primary) reconfigure() {
 				p.fullStandIn = peer
 				continue
 			}
-			if home.StandsIn && peer.Status().Short && !p.needs(peer.Status()) { // it would add no disk with room
+			if home.StandsIn && s.view.Statuses[home.Run].Short && !p.needs(peer.Status()) { // it would add no disk with room
 				continue
 			}
 			f = newProgress(p, peer)
