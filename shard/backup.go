@@ -12,11 +12,12 @@ import (
 )
 
 // Backup writes all keys of the map to w, with their values and expiry times. The map goes on serving, so the file has what [Map.All]
-// would yield. It fails if a shard is unavailable, and [Map.Restore] then reports the file as truncated. The file is not encrypted.
+// would yield. It fails with [ErrUnavailable] if keys are unavailable, or if the map may lack writes that only silent members have.
+// [Map.Restore] then reports the file as truncated. The file is not encrypted.
 func (m *Map[V]) Backup(ctx context.Context, w io.Writer) error {
 	file := backup.NewWriter(w)
 	var errWrite error
-	err := m.calls.List(ctx, "", "", func(e message.Entry) bool {
+	err := m.calls.ListUndoubted(ctx, func(e message.Entry) bool {
 		errWrite = file.Add(e)
 		return errWrite == nil
 	})

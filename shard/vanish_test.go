@@ -3,12 +3,16 @@ package shard_test
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
@@ -105,6 +109,81 @@ func TestRetiringSilentHoldersOneByOneCountsTheLoss(t *testing.T) {
 			t.Errorf("the key's owner has the problems %q", problems)
 		}
 	})
+}
+
+// expectDoubt checks that a member can take no backup, and that the error names the silent members.
+func (f *fleet) expectDoubt(i int, silent ...int) {
+	f.t.Helper()
+	err := f.at(i).Backup(f.t.Context(), io.Discard)
+	wantError(f.t, err, shard.ErrUnavailable, false)
+	for _, other := range silent {
+		if name := strconv.Quote(f.Node(other).Self().Name); !strings.Contains(err.Error(), name) {
+			f.t.Errorf("the error does not name %s: %v", name, err)
+		}
+	}
+}
+
+func TestABackupFailsWhileTheMapMayLackWrites(t *testing.T) {
+	testsize.Medium(t)
+	restartOwner := func(f *fleet, owner int, _ []int) {
+		_ = f.Stop(owner) // the silent members miss its goodbye
+		f.start(owner)
+	}
+	crashOwner := func(f *fleet, owner int, _ []int) {
+		f.cutPower(owner)
+		time.Sleep(10 * time.Second)
+		f.start(owner)
+	}
+	crashSide := func(f *fleet, _ int, side []int) {
+		f.cutPower(side...)
+		f.start(side...)
+	}
+	for name, c := range map[string]struct {
+		members    int
+		interlude  func(f *fleet, owner int, side []int)
+		areRetired bool // otherwise the silent members return
+	}{
+		"a sole survivor goes on":   {3, func(*fleet, int, []int) {}, true},
+		"a sole survivor restarts":  {3, restartOwner, false},
+		"a sole survivor crashes":   {3, crashOwner, true},
+		"one of three restarts":     {5, restartOwner, false},
+		"one of three crashes":      {5, crashOwner, true},
+		"all three survivors crash": {5, crashSide, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFleet(t, hearsaytest.Options{Nodes: c.members, Disks: true}, func(int) shard.Options[string] {
+					return shard.WithShards(shard.Options[string]{Merge: union}, 1)
+				})
+				f.settle()
+				both, third := f.writePastThird()
+				f.Partition(both)
+				time.Sleep(30 * time.Second)
+				f.expectDoubt(third, both...)
+				c.interlude(f, f.ownerAt(third, "k"), f.others(both...))
+				time.Sleep(30 * time.Second)
+				if node := f.Node(third); node.Ready() != nil { // it reaches no seed
+					if err := node.Bootstrap(t.Context()); err != nil {
+						t.Fatal(err)
+					}
+				}
+				time.Sleep(40 * time.Second)
+				f.expectDoubt(third, both...)
+				if c.areRetired {
+					f.retire(third, both...)
+					f.Await("the loss is counted", func() bool { return f.lost() > 0 })
+				} else {
+					f.Heal()
+					f.settle()
+					f.expect(third, "k", "v")
+					f.wantNoLoss()
+				}
+				if err := f.at(third).Backup(t.Context(), io.Discard); err != nil {
+					t.Errorf("after the end of the doubt: %v", err)
+				}
+			})
+		})
+	}
 }
 
 // ownerAt returns the node that one member takes for the owner of a key.

@@ -26,7 +26,7 @@ type mapBackupCmd struct {
 // Help is shown below the line of the command.
 func (mapBackupCmd) Help() string {
 	return "Saves all keys with their values and expiry times, while the map goes on serving. The backup is no snapshot of one moment, and is not encrypted. " +
-		"Of concurrent values it has the one that \"map get\" prints. The command fails if any keys are unavailable. " +
+		"Of concurrent values it has the one that \"map get\" prints. The command fails if any keys are unavailable, or if the map may lack writes of silent members. " +
 		"An existing FILE is replaced only after the new backup has been written completely and verified."
 }
 

@@ -75,8 +75,17 @@ type listing struct {
 
 // List calls yield with the entries whose keys have a prefix and are not before a key, in their order, until that returns false.
 func (c *Caller) List(ctx context.Context, prefix, from string, yield func(message.Entry) bool) error {
+	return c.listWith(ctx, prefix, from, 0, yield)
+}
+
+// ListUndoubted is [Caller.List] for all entries. It fails with [ErrUnavailable] if silent members may have writes that an owner lacks.
+func (c *Caller) ListUndoubted(ctx context.Context, yield func(message.Entry) bool) error {
+	return c.listWith(ctx, "", "", message.Undoubted, yield)
+}
+
+func (c *Caller) listWith(ctx context.Context, prefix, from string, flags message.Flags, yield func(message.Entry) bool) error {
 	var errMerge error
-	err := c.scan(ctx, prefix, from, 0, func(key string, record replica.Record) bool {
+	err := c.scan(ctx, prefix, from, flags, func(key string, record replica.Record) bool {
 		var e message.Entry
 		e, errMerge = c.resolve(strings.Clone(key), replica.Record(strings.Clone(string(record)))) // the program may keep them
 		return errMerge == nil && yield(e)

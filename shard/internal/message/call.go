@@ -108,13 +108,14 @@ type Flags uint16
 
 // The flags.
 const (
-	Removes Flags = 1 << iota // a Swap deletes the key, and a Fill has found none
-	Loads                     // a Get loads a missing key
-	CanLoad                   // the caller does that if the owner cannot
-	Fails                     // the Value of a Fill is the text of an error
-	Apart                     // a Get leaves concurrent values unmerged, and a Scan those that it cannot merge
-	Batched                   // the call is part of a batch, which must not wait for a load
-	Deletes                   // a Scan is for a deletion, so it needs no values, and the owner discards the loads of such keys
+	Removes   Flags = 1 << iota // a Swap deletes the key, and a Fill has found none
+	Loads                       // a Get loads a missing key
+	CanLoad                     // the caller does that if the owner cannot
+	Fails                       // the Value of a Fill is the text of an error
+	Apart                       // a Get leaves concurrent values unmerged, and a Scan those that it cannot merge
+	Batched                     // the call is part of a batch, which must not wait for a load
+	Deletes                     // a Scan is for a deletion, so it needs no values, and the owner discards the loads of such keys
+	Undoubted                   // a Scan is for a backup, so the owner refuses it if silent members may have writes that it lacks
 )
 
 // Request is a call of the map, as the owner gets it.

@@ -33,16 +33,15 @@ type Promise struct {
 	// Saved is set for a copy that was complete in an earlier run. Next is that of a [holders.Copy].
 	Saved bool     `json:",omitzero"`
 	Next  []uint64 `json:",omitempty"`
-	// Recent is set for a complete copy, unless the member runs release 0.12.
+	// Recent and Doubt are set for a complete copy, unless the member runs release 0.12. Doubt is as in an [Offer].
 	Recent Recent `json:",omitzero"`
+	Doubt  Recent `json:",omitzero"`
 }
 
 // Recent names the members that have had a shard since a member's copy last caught up. They may have writes which that copy lacks.
 type Recent struct {
 	Holders   []uint64 // as in a [holders.Copy]
 	Primaries []uint64 // runs
-	// IsDoubted is set if the member has served the shard although some of them were silent.
-	IsDoubted bool `json:",omitzero"`
 	// NeedsSnapshot is set if the member has told a primary so. Writes have not waited for it since, whatever its zone.
 	NeedsSnapshot bool `json:",omitzero"`
 }
@@ -52,10 +51,12 @@ type Offer struct {
 	Claim
 	Seen     replica.Vector `json:",omitempty"`
 	Complete bool           `json:",omitzero"`
+	// Doubt has the silent members without which the shard is served, although they may have further writes.
+	Doubt Recent `json:",omitzero"`
 }
 
 // Size estimates the length of the JSON.
-func (o Offer) Size() int { return 100 + 32*len(o.Seen) }
+func (o Offer) Size() int { return 100 + 32*(len(o.Seen)+len(o.Doubt.Holders)+len(o.Doubt.Primaries)) }
 
 // Copied answers the request to fetch a snapshot.
 type Copied struct {

@@ -34,7 +34,7 @@ const (
 func (p *Primary) Admit(c Call) Admission {
 	s, isWrite := p.shard, c.Op.Writes()
 	switch {
-	case p.isWaiting:
+	case p.isWaiting, c.Flags&message.Undoubted != 0 && len(p.silent) > 0:
 		c.Refuse(message.Incomplete, p.awaits)
 	case isWrite && p.hasApplied(c):
 		p.repeat(c)

@@ -95,7 +95,7 @@ func (s *Shard) HandleClaim(from place.Status, t message.Term) (p message.Promis
 		Granted: true, Seen: maps.Clone(s.copy.Seen), Complete: s.complete, Writer: s.writer, Saved: s.IsSaved(), Next: s.note.Next,
 	}
 	if s.complete {
-		p.Recent = s.recent
+		p.Recent, p.Doubt = s.recent, s.doubt
 	}
 	s.writer = replica.Dot{}
 	if s.IsEmpty() {

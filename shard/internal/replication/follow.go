@@ -19,7 +19,7 @@ func (s *Shard) HandleOffer(primary place.Status, o message.Offer, snapshot *rep
 	defer s.check()
 	s.Promise(o.Term)
 	s.forgetAdvice()
-	note := holders.Note{Complete: s.note.Complete || o.Complete, Next: []uint64{primary.Holder()}}
+	note := holders.Note{Complete: s.note.Complete || o.Complete, Next: with([]uint64{primary.Holder()}, o.Doubt.Holders...)}
 	if snapshot != nil {
 		s.install(snapshot, note)
 	}
@@ -32,7 +32,7 @@ func (s *Shard) HandleOffer(primary place.Status, o message.Offer, snapshot *rep
 	s.setNote(note.Complete, note.Next)
 	s.noteFellowFollowers()
 	s.complete = o.Complete
-	s.recent.IsDoubted = false // the new primary has judged that
+	s.doubt = o.Doubt // the new primary has judged any earlier one
 	s.forgetFormerHomes()
 	return message.Accepted
 }

@@ -269,7 +269,7 @@ func (p *Primary) reconfigure() {
 			f.dismiss()
 		}
 	}
-	hasNewNote := s.setNote(true, listed)
+	hasNewNote := s.setNote(true, with(listed, s.doubt.Holders...))
 	isDiskUntracked := p.disk.synced == none // as at the beginning of a term
 	if hasNewNote || isDiskUntracked {
 		p.awaitNote()

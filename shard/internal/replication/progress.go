@@ -58,7 +58,9 @@ const (
 )
 
 func newProgress(p *Primary, peer Peer) *Progress {
-	return &Progress{primary: p, peer: peer, offer: p.shard.holding(), match: p.last(), disk: newDurable(p.shard)}
+	offer := p.shard.holding()
+	offer.Doubt = p.shard.doubt
+	return &Progress{primary: p, peer: peer, offer: offer, match: p.last(), disk: newDurable(p.shard)}
 }
 
 // holding describes this member's copy, for an offer or a report.
@@ -125,7 +127,7 @@ func (f *Progress) BeginSnapshot() (_ message.Offer, isNeeded bool) {
 		return message.Offer{}, false
 	}
 	f.state = fetching
-	return message.Offer{Claim: f.offer.Claim, Complete: f.offer.Complete}, true
+	return message.Offer{Claim: f.offer.Claim, Complete: f.offer.Complete, Doubt: f.offer.Doubt}, true
 }
 
 // HandleSnapshotReply takes the follower's answer when it has fetched a snapshot. After a failure, the verdict is Differs.

@@ -61,6 +61,10 @@ type Shard struct {
 
 	// recent are the members that may have writes which the copy lacks; see vanish.go.
 	recent message.Recent
+	// doubt has the silent members without which the shard has been served, although they may have such writes.
+	//
+	// Invariant: the note lists its holders, so that a restart does not end the doubt.
+	doubt message.Recent
 
 	// advice is the primary's answer to this member's last report, or AskAgain if a report is due.
 	advice message.Advice
@@ -106,6 +110,9 @@ func (s *Shard) check() {
 	s.assert(!s.complete || s.note.Complete, "a complete copy is saved as complete")
 	s.assert(!s.note.Damaged || s.salvage != nil, "a damaged copy has a salvage")
 	s.assert(s.following || len(s.awaited) == 0, "only a follower waits for changes")
+	for _, silent := range s.doubt.Holders {
+		s.assert(slices.Contains(s.note.Next, silent), "the note lists the silent holders")
+	}
 	if s.primary != nil {
 		s.assert(s.promised.Run == s.view.Self.Run, "a primary has promised its own term")
 		s.assert(!s.following, "a primary follows nobody")
@@ -242,7 +249,7 @@ func (s *Shard) discard(primary place.Status) {
 	}
 	s.install(replica.New(), holders.Note{Next: []uint64{primary.Holder()}})
 	s.complete, s.following = false, false
-	s.writer, s.recent = replica.Dot{}, message.Recent{}
+	s.writer, s.recent, s.doubt = replica.Dot{}, message.Recent{}, message.Recent{}
 }
 
 // setNote saves whether the copy is complete, and which holders may have a later state. It reports whether the note has changed.

@@ -11,6 +11,9 @@ import (
 // A write is committed by the primary and its fastest follower, so the copy of a third member is complete, but may lack the latest writes.
 // That does no harm while one of the two remains. If both vanish, the third must not take the keys that it lacks for missing, since their
 // disks will bring them back. Each member therefore remembers who has had the shard since its own copy last caught up, and tells a claimant.
+//
+// If the two are only silent, the shard is served in *doubt*. The followers share that doubt, and each note lists the two, so it outlasts
+// the primary. If only saved copies remain, they wait for the two like for any holders that may have a later state.
 
 // Fate is what the failure detector says about a member that is not reachable.
 type Fate uint8
@@ -24,9 +27,6 @@ const (
 
 // noteHomes adds the homes of the present layout to those that may have writes which this member lacks.
 func (s *Shard) noteHomes() {
-	if s.recent.IsDoubted { // the list then has only the silent members, since this one is the primary of all others
-		return
-	}
 	homes := s.view.Homes[s.id]
 	hasDisk := func(home place.Home) bool { return s.view.Statuses[home.Run].Disk != 0 }
 	if !slices.ContainsFunc(homes, hasDisk) { // what crashed members had in memory never returns
@@ -48,53 +48,56 @@ func with(list []uint64, numbers ...uint64) []uint64 {
 	return list
 }
 
-// forgetFormerHomes is called when this member's copy has all that the former homes had. That is so when it has become the primary, has
-// begun to follow one, or has learnt that the shard is placed.
+// forgetFormerHomes is called when this member's copy has all that the former homes had, or the doubt covers the rest. That is so when it
+// has become the primary, has begun to follow one, or has learnt that the shard is placed.
 func (s *Shard) forgetFormerHomes() {
-	if !s.recent.IsDoubted {
-		s.recent = message.Recent{}
-		s.noteHomes()
-	}
+	s.recent = message.Recent{}
+	s.noteHomes()
 }
 
-// IsDoubted reports whether this member has served the shard although silent members may have writes that it lacks. The ledger must
+// IsDoubted reports whether this member's copy has been served although silent members may have writes that it lacks. The ledger must
 // then not mark those as behind, or else nobody would count the loss when they are given up.
-func (s *Shard) IsDoubted() bool { return s.recent.IsDoubted }
+func (s *Shard) IsDoubted() bool { return len(s.doubt.Holders) > 0 }
 
 // gap describes the writes that the live copies of a claim may lack.
 type gap struct {
 	// vanished are the absent members whose disks may be the only ones with such writes. It is empty if there is no gap.
 	vanished holders.List
-	// recent is what the member with the live copy has said about its shard's homes.
-	recent message.Recent
+	// primaries are the runs that may have made those writes.
+	primaries []uint64
+}
+
+func (g gap) isEmpty() bool { return len(g.vanished) == 0 }
+
+// add widens the gap by another.
+func (g *gap) add(other gap) {
+	if !other.isEmpty() {
+		g.vanished, g.primaries = holders.Absent(nil, g.vanished, other.vanished), with(g.primaries, other.primaries...)
+	}
 }
 
 // findGap asks of each live copy which members may have writes that it lacks, and combines the answers:
 //
-//  1. If an earlier primary has gone on in spite of a gap, its answer counts, so that the doubt lasts until a vanished member is back.
-//  2. Otherwise one copy without a gap proves that there is none, since the claim joins that copy.
+//  1. The doubt of each copy counts, so that it lasts until a silent member is back.
+//  2. Beyond that, one copy without a gap proves that there is none, since the claim joins that copy.
 //  3. Otherwise any of the gaps will do. Once a member of that gap is back, the join has all that one copy has lacked.
-func (c *Claim) findGap() gap {
-	s := c.shard
+func (c *Claim) findGap() (all gap) {
+	s, r := c.shard, c.round
 	var gaps []gap
-	add := func(isLive bool, recent message.Recent, of *place.Status) {
+	add := func(isLive bool, recent, doubt message.Recent, of *place.Status) {
 		if isLive {
-			gaps = append(gaps, gap{c.round.vanished(recent, of), recent})
+			all.add(gap{r.vanished(doubt, of), doubt.Primaries})
+			gaps = append(gaps, gap{r.vanished(recent, of), recent.Primaries})
 		}
 	}
-	add(s.complete, s.recent, &c.round.view.Self)
+	add(s.complete, s.recent, s.doubt, &r.view.Self)
 	for k, p := range c.promises {
-		add(p.Complete, p.Recent, c.round.Peers[k].Status())
+		add(p.Complete, p.Recent, p.Doubt, r.Peers[k].Status())
 	}
-	for _, g := range gaps {
-		if g.recent.IsDoubted {
-			return g
-		}
+	if !slices.ContainsFunc(gaps, gap.isEmpty) {
+		all.add(gaps[0])
 	}
-	if slices.ContainsFunc(gaps, func(g gap) bool { return len(g.vanished) == 0 }) {
-		return gap{}
-	}
-	return gaps[0]
+	return all
 }
 
 // vanished returns those of a survivor's recent homes that have not answered, if they may have committed writes among themselves.
@@ -142,15 +145,15 @@ func (s *Shard) judgeGap(vanished holders.List) (_ Verdict, awaits string) {
 
 // noteGap has a new primary remember the gap in spite of which it serves, or forget an earlier one.
 func (s *Shard) noteGap(g gap, v Verdict) {
-	switch v {
-	case Doubtful:
-		s.recent = message.Recent{Primaries: g.recent.Primaries, IsDoubted: true}
+	if v == Waiting {
+		return
+	}
+	s.forgetFormerHomes()
+	s.doubt = message.Recent{}
+	if v == Doubtful {
+		s.doubt.Primaries = g.primaries
 		for _, h := range g.vanished {
-			s.recent.Holders = append(s.recent.Holders, h.Disk)
+			s.doubt.Holders = append(s.doubt.Holders, h.Disk)
 		}
-	case Whole, Partial:
-		s.recent.IsDoubted = false
-		s.forgetFormerHomes()
-	default:
 	}
 }
