@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -40,6 +41,11 @@ type Version struct {
 	Written uint64
 	Expires uint64 // 0 means never
 	Value   string
+}
+
+// Compare orders versions as a record has them.
+func (v Version) Compare(w Version) int {
+	return cmp.Or(cmp.Compare(v.Written, w.Written), cmp.Compare(v.Writer, w.Writer))
 }
 
 // Record is the encoded versions of a key, ordered by time. It has several only after concurrent writes, and is empty for a

@@ -78,8 +78,12 @@ func answerIn(result string) string {
 
 // NewItem returns the item that the next change gives a key. Like all times here, expires and now are Unix microseconds.
 func (p *Primary) NewItem(key string, value []byte, expires, now uint64) replica.Item {
-	next := replica.Dot{Writer: p.shard.writer.Writer, N: p.shard.writer.N + 1}
-	return replica.NewItem(key, replica.Version{Dot: next, Written: now, Expires: expires}, value)
+	return replica.NewItem(key, replica.Version{Dot: p.nextDot(), Written: now, Expires: expires}, value)
+}
+
+// nextDot returns the dot of the next change.
+func (p *Primary) nextDot() replica.Dot {
+	return replica.Dot{Writer: p.shard.writer.Writer, N: p.shard.writer.N + 1}
 }
 
 // Put sets the key of an admitted call to an item from [Primary.NewItem], and responds when that is committed. result is that

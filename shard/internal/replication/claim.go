@@ -174,7 +174,7 @@ func (c *Claim) HandleJoin(joined *replica.Replica) {
 
 // TakeOver makes this member the primary, if the granted claim still stands and the copy includes those of all peers. isFull is set
 // if this member has reached its limit of memory.
-func (c *Claim) TakeOver(isFull bool, now uint64) Verdict {
+func (c *Claim) TakeOver(isFull bool) Verdict {
 	s, r := c.shard, c.round
 	s.assert(s.claim == c, "only the present claim takes a shard over")
 	if !c.stands() || !s.IsOwn() {
@@ -202,7 +202,7 @@ func (c *Claim) TakeOver(isFull bool, now uint64) Verdict {
 	s.noteGap(c.gap, verdict)
 	s.becomePrimary(c, verdict, awaits)
 	if verdict == Partial && salvage != nil {
-		s.primary.rescue(salvage, now)
+		s.primary.rescue(salvage)
 	}
 	s.check()
 	return verdict
@@ -227,15 +227,20 @@ func (c *Claim) dropIfForked() {
 }
 
 // rescue writes those values of a damaged copy again that no other member has seen. It is for a shard that has lost writes, where an
-// outdated value is better than none.
-func (p *Primary) rescue(salvage *replica.Replica, now uint64) {
+// outdated value is better than none. A present value that the damaged copy has not seen stays beside it, as a concurrent one.
+func (p *Primary) rescue(salvage *replica.Replica) {
 	known := maps.Clone(p.shard.copy.Seen)
 	for item := range salvage.Items {
 		key, record := item.Split()
 		versions := record.Versions()
 		newest := versions[len(versions)-1]
-		if !known.Has(newest.Dot) {
-			p.Propose(p.NewItem(key, []byte(newest.Value), newest.Expires, now))
+		if known.Has(newest.Dot) {
+			continue
 		}
+		newest.Dot = p.nextDot()
+		kept := slices.DeleteFunc(p.shard.copy.Get(key).Versions(), func(v replica.Version) bool { return salvage.Seen.Has(v.Dot) })
+		kept = append(kept, newest)
+		slices.SortFunc(kept, replica.Version.Compare)
+		p.Propose(replica.ItemOf(key, replica.RecordOf(kept...)))
 	}
 }

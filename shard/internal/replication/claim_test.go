@@ -174,6 +174,29 @@ func TestADamagedCopyBringsBackOnlyValuesThatNoOtherHasSeen(t *testing.T) {
 	}
 }
 
+func TestADamagedCopyReplacesOnlyValuesThatItHasSeen(t *testing.T) {
+	a := claimant(t)
+	a.salvage, a.own.MayHaveHadKeys = replica.New(), true
+	put(a.copy, "outdated")
+	put(a.salvage, "outdated")
+	put(a.salvage, "outdated")
+	put(a.salvage, "concurrent")
+	d := replica.Dot{Writer: 8, N: 1}
+	a.copy.Apply(replica.Change{Dedup: replica.Dedup{Dot: d}, Item: replica.NewItem("concurrent", replica.Version{Dot: d, Written: 5}, []byte("later"))})
+	if a.finish() != Partial {
+		t.Fatal("no loss is counted")
+	}
+	for key, want := range map[string][]string{"outdated": {"v"}, "concurrent": {"v", "later"}} {
+		var values []string
+		for v := range a.copy.Get(key).All {
+			values = append(values, v.Value)
+		}
+		if !slices.Equal(values, want) {
+			t.Errorf("the key %q has the values %q, want %q", key, values, want)
+		}
+	}
+}
+
 func TestACacheIsEmptiedOnlyIfTwoPrimariesHaveChangedIt(t *testing.T) {
 	for name, c := range map[string]struct {
 		theirs replica.Vector

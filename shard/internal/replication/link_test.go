@@ -335,7 +335,7 @@ func (n *node) collect(r *replication.Round, next int) {
 }
 
 func (n *node) takeOver(r *replication.Round) replication.Verdict {
-	verdict := r.Claims[0].TakeOver(n.status.Full, n.world.clock)
+	verdict := r.Claims[0].TakeOver(n.status.Full)
 	if n.shard.Primary() == nil {
 		return verdict
 	}

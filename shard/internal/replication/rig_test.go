@@ -96,7 +96,7 @@ func (a *attempt) finish() Verdict {
 	if !c.HandlePromises() {
 		return Failed
 	}
-	return c.TakeOver(a.isFull, 10)
+	return c.TakeOver(a.isFull)
 }
 
 // put makes the next change of the writer 7.
