@@ -26,6 +26,7 @@ type storyCache struct {
 	nearTTL time.Duration // of every second node
 	nearAt  int           // the first such node
 	clock   atomic.Int64
+	loads   atomic.Int64
 
 	mu            sync.Mutex
 	random        *rand.Rand // for the times of loads
@@ -94,6 +95,7 @@ func (c *storyCache) nodeOf(m *shard.Map[string]) *hearsay.Node {
 
 // load reads the source and then takes its time, so the result may be outdated when it arrives.
 func (c *storyCache) load(ctx context.Context, key string) (string, bool, error) {
+	c.loads.Add(1)
 	c.mu.Lock()
 	revision := c.revisions[key]
 	delay := oneOf(c.random, 0, time.Millisecond, 10*time.Millisecond, 10*time.Millisecond, 100*time.Millisecond)
@@ -140,6 +142,19 @@ func (s *story) settleCache() {
 	running := s.Running()
 	reader := max(0, slices.IndexFunc(running, func(i int) bool { return s.cache.nearTTLAt(i) == 0 }))
 	s.readCache(running[reader], cacheKeys...)
+}
+
+// checkCacheHits reads all keys at all nodes, after the last fault and invalidation. Only the first read of a key may load it.
+func (s *story) checkCacheHits() {
+	s.settleCache()
+	before := s.cache.loads.Load()
+	for _, i := range s.Running() {
+		s.readCache(i, cacheKeys...)
+		s.readCache(i, cacheKeys[i%len(cacheKeys)])
+	}
+	if loads := s.cache.loads.Load() - before; loads > 0 {
+		s.t.Errorf("a settled cache has made %d loads for keys that it had just loaded", loads)
+	}
 }
 
 // callCache makes a random call of the cache.

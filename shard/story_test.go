@@ -263,9 +263,7 @@ func (s *story) play() {
 	s.checkCopies()
 	s.checkWatches()
 	s.lostShards, s.mergedReads = s.lost(), s.merges()
-	for _, i := range s.Running() {
-		s.readCache(i, cacheKeys...)
-	}
+	s.checkCacheHits()
 	s.restoreBackups()
 	for i := range s.Len() {
 		s.disk(i).edit(func(d *disk) {
