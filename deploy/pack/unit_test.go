@@ -3,6 +3,7 @@
 package pack
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -10,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 // exposure is the highest exposure score, out of 100, that systemd may give the unit. The
@@ -56,24 +58,67 @@ func TestAFirstStartThatCannotWriteLeavesNoEmptyToken(t *testing.T) {
 	}
 }
 
-func TestTheTimerKeepsTwoFilesOfEachMapAndFailsWithoutOne(t *testing.T) {
+// backupScript returns the script of the backup's unit, with stand-ins for the programs. The file of a map has BYTES bytes, and that of
+// the KV store has the arguments that have written it.
+func backupScript(t *testing.T) string {
+	t.Helper()
 	unit, err := os.ReadFile(filepath.Join("files", "hearsay-backup.service"))
 	must(t, err)
 	line := regexp.MustCompile(`(?ms)^ExecStart=\S+ -c '(.*?)'$`).FindSubmatch(unit)
 	if line == nil {
 		t.Fatal("the unit runs no script")
 	}
-	// These stand in for the programs. A file has the arguments that have written it.
 	const programs = `date() { echo "$NOW"; }
+		df() { echo Avail; echo "${FREE:-0}"; }
 		hearsay() {
 			case "$*" in
 			*"$BROKEN"*) return 1 ;;
 			"map status"*) echo carts; echo users ;;
+			"map backup"*) head -c "${BYTES:-1000}" /dev/zero >"$4" ;;
 			*) for word; do case $word in *.gz) echo "$*" >"$word" ;; esac; done ;;
 			esac
 		}
 	`
-	script := programs + strings.NewReplacer("$$", "$", "%%", "%", "\\\n", " ", "/usr/bin/", "").Replace(string(line[1]))
+	return programs + strings.NewReplacer("$$", "$", "%%", "%", "\\\n", " ", "/usr/bin/", "").Replace(string(line[1]))
+}
+
+func TestTheTimerKeepsTheFilesOfAMapThatTheDiskHasRoomFor(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		free  int
+		sizes []int // of each night's files
+		old   int   // how many of the first files are older than KEEP_DAYS in the last night
+		want  string
+	}{
+		{"a large disk", 1 << 40, []int{1000, 1000, 1000, 1000}, 0, "1Z.gz 2Z.gz 3Z.gz 4Z.gz"},
+		{"old files", 1 << 40, []int{1000, 1000, 1000, 1000}, 1, "2Z.gz 3Z.gz 4Z.gz"},
+		{"only old files", 1 << 40, []int{1000, 1000, 1000, 1000}, 3, "3Z.gz 4Z.gz"},
+		{"a small disk", 24000, []int{1000, 1000, 1000, 1000}, 0, "2Z.gz 3Z.gz 4Z.gz"},
+		{"a mistaken deletion on a full disk", 0, []int{1000, 1000, 50, 60, 70}, 0, "2Z.gz 3Z.gz 4Z.gz 5Z.gz"},
+	} {
+		dir := t.TempDir()
+		for night, size := range c.sizes {
+			if night == len(c.sizes)-1 {
+				for i := range c.old {
+					must(t, os.Chtimes(filepath.Join(dir, "maps", "carts", fmt.Sprint(i+1, "Z.gz")), time.Time{}, time.Now().AddDate(0, 0, -32)))
+				}
+			}
+			cmd := exec.Command("sh", "-c", backupScript(t))
+			cmd.Env = append(os.Environ(), "STATE_DIRECTORY="+dir, "BROKEN=nothing", fmt.Sprint("NOW=", night+1, "Z"), fmt.Sprint("FREE=", c.free), fmt.Sprint("BYTES=", size))
+			if said, err := cmd.CombinedOutput(); err != nil || len(said) > 0 {
+				t.Fatalf("%s: %v, %s", c.name, err, said)
+			}
+		}
+		files, err := fs.Glob(os.DirFS(filepath.Join(dir, "maps", "carts")), "*")
+		must(t, err)
+		if got := strings.Join(files, " "); got != c.want {
+			t.Errorf("%s: the files are %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestOnAFullDiskTheTimerKeepsTwoFilesOfEachMapAndFailsWithoutOne(t *testing.T) {
+	script := backupScript(t)
 	dir := t.TempDir()
 	for _, night := range []struct{ now, broken, maps string }{
 		{"1Z", "nothing", "carts/1Z.gz users/1Z.gz"},
