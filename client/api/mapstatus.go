@@ -90,7 +90,7 @@ type MapHome struct {
 type UnsettledMap struct {
 	Name  string `json:"name"`
 	Cause string `json:"cause"`
-	// ServedElsewhere is set if other members have served the map ever since the agent found its cluster, as in a rolling restart.
+	// ServedElsewhere is set if members that started before the agent have served the map ever since it found its cluster, as in a rolling restart.
 	ServedElsewhere bool `json:"served_elsewhere"`
 }
 

@@ -515,6 +515,8 @@ func TestOnlyReadinessWaitsForAMap(t *testing.T) {
 		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 2})
 		c.SetLatency(10 * time.Millisecond)
 		for i, unlessLast := range []int{200, 503} {
+			check(t, c.Restart(i)) // an agent opens its maps at its start
+			time.Sleep(10 * time.Second)
 			all := maps.Start(c.Node(i), []maps.Config{{Name: "m"}})
 			defer all.StopOpening()
 			server := New(Config{Node: c.Node(i), Agent: newFake(), Maps: all, Metrics: http.NotFoundHandler(), Logger: discard})

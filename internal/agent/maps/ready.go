@@ -1,6 +1,7 @@
 package maps
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -38,7 +39,7 @@ type startup struct {
 	isOver     bool
 	progress   progress
 	progressAt time.Time
-	isLast     bool // the agent has once found no other member that serves the map
+	isLast     bool // the agent has once found no older member that serves the map
 }
 
 func (s *Maps) watchStartup(one *share) {
@@ -119,12 +120,17 @@ func (s *Maps) judge(one *share) (isLast, isStalled bool) {
 	return true, false
 }
 
+// isServedElsewhere reports whether a member that has started before this agent serves a map, as in a rolling restart. Later ones do not
+// count, because they may be waiting for the map themselves. So the oldest agent passes a load balancer's probe, whichever
+// of its maps are unsettled.
 func (s *Maps) isServedElsewhere(name string) bool {
+	self := s.node.Self()
 	for id, text := range s.node.MetaByMember(sharding.KeyPrefix + name) {
 		var status sharding.MemberStatus
 		m, _ := s.node.LookupID(id)
 		isCurrent := json.Unmarshal(text, &status) == nil && status.Epoch >= m.Epoch
-		if isCurrent && !m.Self && status.Phase == sharding.Serving {
+		isOlder := cmp.Or(cmp.Compare(m.Epoch, self.Epoch), id.Compare(self.ID)) < 0
+		if isCurrent && isOlder && status.Phase == sharding.Serving {
 			return true
 		}
 	}

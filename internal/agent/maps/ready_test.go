@@ -10,12 +10,23 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 )
 
+// restart makes a node the youngest of its cluster.
+func restart(t *testing.T, c *hearsaytest.Cluster, i int) {
+	t.Helper()
+	time.Sleep(time.Second)
+	if err := c.Restart(i); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(10 * time.Second)
+}
+
 func TestAMapHoldsTheAgentBackUntilItHasFirstSettled(t *testing.T) {
 	testsize.Medium(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 2, Disks: true})
 		c.SetLatency(10 * time.Millisecond)
 		start := func(i int, isServedElsewhere bool) *Maps {
+			restart(t, c, i)
 			s := Start(c.Node(i), []Config{{Name: "m"}})
 			t.Cleanup(s.StopOpening)
 			if got := s.Unsettled(); len(got) != 1 || got[0].ServedElsewhere != isServedElsewhere {
@@ -68,6 +79,7 @@ func TestAnAgentThatWasTheLastMemberStaysSo(t *testing.T) {
 	testsize.Medium(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 2})
+		restart(t, c, 0)
 		s := Start(c.Node(0), nil)
 		s.addShare(nil)
 		s.Unsettled()
@@ -75,6 +87,30 @@ func TestAnAgentThatWasTheLastMemberStaysSo(t *testing.T) {
 		time.Sleep(time.Minute)
 		if got := s.Unsettled(); !s.isServedElsewhere("m") || len(got) != 1 || got[0].ServedElsewhere {
 			t.Errorf("%+v", got)
+		}
+	})
+}
+
+// Members serve before their shards have stopped moving. If each agent waited for that because of the others, none would pass its probe.
+func TestOfAgentsThatAllWaitOneIsTheLast(t *testing.T) {
+	testsize.Medium(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 3})
+		restart(t, c, 0)
+		for i := range 3 {
+			defer Start(c.Node(i), []Config{{Name: "m"}}).StopOpening()
+		}
+		time.Sleep(10 * time.Second)
+		var passing []int
+		for i := range 3 {
+			s := Start(c.Node(i), nil)
+			s.addShare(nil)
+			if !s.Unsettled()[0].ServedElsewhere {
+				passing = append(passing, i)
+			}
+		}
+		if len(passing) != 1 || passing[0] == 0 {
+			t.Errorf("the agents %v pass, want one of the two older ones", passing)
 		}
 	})
 }

@@ -142,7 +142,7 @@ spec:
       {{- $hasMaps := get $settings "maps" }}
       {{- $readyPath := empty $hasMaps | ternary "/readyz" (quote "/readyz?unless-last") }}
       {{- if $hasMaps }}
-      # It also waits for its maps, so that the next pod may stop. If no other agent serves them, that would leave the Services empty.
+      # It also waits for its maps, so that the next pod may stop. If no older agent serves them, that would leave the Services empty.
       {{- end }}
       readinessProbe:
         {{- if $ports.http }}
