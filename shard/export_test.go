@@ -47,5 +47,11 @@ func WithProcessLimit[V any](opts Options[V], bytes int64) Options[V] {
 	return opts
 }
 
+// WithCgroupLimit returns options for a map in a process that the kernel kills beyond a limit.
+func WithCgroupLimit[V any](opts Options[V], bytes int64) Options[V] {
+	opts.cgroupLimit = bytes
+	return opts
+}
+
 // Subscriptions returns the number of subscriptions at a member, and the bytes of their changed keys.
 func (m *Map[V]) Subscriptions() (n, backlog int64) { return m.part.(*host.Host).Subscriptions() }

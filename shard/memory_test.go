@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/internal/door"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
@@ -105,5 +106,75 @@ func TestAMapThatHasMoreThanItsAllowanceLoadsAllOfItAndIsFull(t *testing.T) {
 			t.Errorf("the map has %d keys, %v", n, err)
 		}
 		wantError(t, m.Put(t.Context(), "new", "v"), shard.ErrFull, false)
+	})
+}
+
+// openContained opens a map in a cgroup whose limit leaves the allowance to all maps together.
+func openContained(t *testing.T, c *hearsaytest.Cluster, name string, opts shard.Options[string]) *shard.Map[string] {
+	t.Helper()
+	return openLimited(t, c, name, shard.WithCgroupLimit(opts, 2*allowance), 2*allowance)
+}
+
+func TestAllMapsTogetherFitTheCgroupAndCachesGiveWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 2})
+		fill := func(name string, opts shard.Options[string], bytes int) *shard.Map[string] {
+			t.Helper()
+			m := openContained(t, c, name, opts)
+			if err := offerBytes(t, m, bytes); err != nil {
+				t.Fatal(err)
+			}
+			return m
+		}
+		spare := fill("spare", shard.Options[string]{Cache: true}, 2*allowance)
+		images := fill("images", shard.Options[string]{Cache: true, MaxBytes: allowance * 3 / 4}, 2*allowance)
+		wantShare(t, images, 75)
+		wantShare(t, spare, 25)
+
+		pages := fill("pages", shard.Options[string]{Cache: true, MaxBytes: 2 * allowance}, 2*allowance)
+		wantShare(t, pages, 50)
+		wantShare(t, images, 50)
+
+		carts := fill("carts", shard.Options[string]{}, allowance/2)
+		wantShare(t, pages, 25)
+		wantShare(t, images, 25)
+
+		users := openContained(t, c, "users", shard.Options[string]{MaxBytes: allowance})
+		wantError(t, offerBytes(t, users, allowance), shard.ErrFull, false)
+		wantShare(t, users, 50)
+		wantShare(t, pages, 0)
+		wantShare(t, spare, 0)
+		wantError(t, carts.Put(t.Context(), "too many", "v"), shard.ErrFull, false)
+		for _, status := range door.Inside.MapStatuses(c.Node(0)) {
+			if !strings.Contains(status.LimitCause, "all maps together get 256 KiB of the process's memory limit of 512 KiB") {
+				t.Errorf("the status does not name the limit of the process: %+v", status)
+			}
+		}
+
+		if err := errors.Join(carts.Clear(t.Context()), users.Clear(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		if limit := users.Stats().MaxBytes; limit < allowance*9/10 {
+			t.Errorf("after the other map was cleared, the limit is %d", limit)
+		}
+	})
+}
+
+func TestAMapGetsItsMaxBytesInACgroupOfTheRecommendedSize(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := hearsaytest.New(t, hearsaytest.Options{Nodes: 1})
+		for _, size := range []struct{ cgroup, maxBytes, want int64 }{
+			{cgroup: 64 << 20, maxBytes: 60 << 20, want: 32 << 20},
+			{cgroup: 128 << 20, maxBytes: 120 << 20, want: 64 << 20},
+			{cgroup: 1264 << 20, maxBytes: 800 << 20, want: 800 << 20},
+			{cgroup: 1264 << 20, maxBytes: 1200 << 20, want: 800 << 20},
+			{cgroup: 6208 << 20, maxBytes: 4 << 30, want: 4 << 30},
+		} {
+			opts := shard.WithCgroupLimit(shard.Options[string]{Cache: true, MaxBytes: size.maxBytes}, size.cgroup)
+			if limit := openLimited(t, c, fmt.Sprint(size.cgroup, "-", size.maxBytes), opts, size.cgroup).Stats().MaxBytes; limit != size.want {
+				t.Errorf("%+v: the limit is %d", size, limit)
+			}
+		}
 	})
 }

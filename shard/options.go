@@ -9,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/hearsay-gossip/hearsay/internal/base/diskspace"
-	"github.com/hearsay-gossip/hearsay/internal/base/memlimit"
 	"github.com/hearsay-gossip/hearsay/internal/disk/snapshot"
 	"github.com/hearsay-gossip/hearsay/shard/internal/call"
 	"github.com/hearsay-gossip/hearsay/shard/internal/host"
@@ -45,7 +44,7 @@ var (
 	// ErrUnavailable means that no reachable member has a complete copy of the key, or that no owner has answered for a minute.
 	// Other keys may work, so a program should fail only the request that needs this one.
 	ErrUnavailable = call.ErrUnavailable
-	// ErrFull means that a member that would store the value has reached its [Options.MaxBytes], or is short of disk space. The error names that member.
+	// ErrFull means that a member that would store the value has reached its memory limit (see [Options.MaxBytes]), or is short of disk space. The error names that member.
 	ErrFull = call.ErrFull
 	// ErrTooLarge means that a key exceeds [KeyMax], a value exceeds [ValueMax], or a result exceeds [ResultMax].
 	ErrTooLarge = call.ErrTooLarge
@@ -87,7 +86,10 @@ type Options[V any] struct {
 	// the node less than 1 GiB, or a quarter of a smaller disk.
 	//
 	// By default, a map takes at most 1 GiB, and all such maps of a node together take at most half of the process's memory limit. That is
-	// the limit of its cgroup, or GOMEMLIMIT if that is lower. When they reach it, the caches evict, and only then are the other maps full.
+	// the limit of its cgroup, or GOMEMLIMIT if that is lower.
+	//
+	// Whatever their MaxBytes, all maps of a node together take only what fits into the cgroup: two thirds of its limit beyond the first
+	// 64 MiB, but at least half of it. At either bound the caches evict, and only then are the other maps full. [Map.Stats] has the present limit.
 	//
 	// Keys and values lie outside Go's heap, so a full map adds up to 1.4 times its limit to the process. If the program sets GOMEMLIMIT, and on
 	// Windows, they are on the heap.
@@ -127,6 +129,7 @@ type Options[V any] struct {
 	isAgent bool
 	// Tests use few shards, little memory, and disks that fail.
 	processLimit int64
+	cgroupLimit  int64
 	shards       int
 	fs           snapshot.AppendFS
 	space        func(dir string) diskspace.Space
@@ -177,14 +180,11 @@ var onViolation func(error)
 func (o Options[V]) config(name string, values coder[V]) host.Config {
 	cfg := host.Config{
 		Name: name, Shards: cmp.Or(o.shards, shardsDefault), Copies: cmp.Or(o.Copies, copiesDefault), TTL: o.TTL, NearTTL: o.NearTTL,
-		MaxBytes: o.MaxBytes, ProcessLimit: memlimit.OfProcess, InMemory: o.InMemory, Cache: o.Cache, FS: o.fs, Space: diskspace.Of,
-		Agent: o.isAgent, Exposed: o.Exposed, OnViolation: onViolation,
+		MaxBytes: o.MaxBytes, CgroupLimit: o.cgroupLimit, ProcessLimit: o.processLimit, InMemory: o.InMemory, Cache: o.Cache,
+		FS: o.fs, Space: diskspace.Of, Agent: o.isAgent, Exposed: o.Exposed, OnViolation: onViolation,
 	}
 	if cfg.FS == nil {
 		cfg.FS, _ = snapshot.OS().(snapshot.AppendFS) // it is one
-	}
-	if o.processLimit > 0 {
-		cfg.ProcessLimit = func() int64 { return o.processLimit }
 	}
 	if o.space != nil {
 		cfg.Space = o.space

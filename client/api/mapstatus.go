@@ -56,6 +56,9 @@ type MapMember struct {
 	Owned          int     `json:"owned"`            // shards
 	Moving         int     `json:"moving"`           // shards that it waits for, or still has to hand over
 
+	// LimitCause is set if the memory of the member's process makes MaxBytes less than the map's own limit. It is text for people.
+	LimitCause string `json:"limit_cause,omitempty"`
+
 	// Loads counts the keys that the member has fetched from the source of a cache since it opened the map. Bypasses counts those among
 	// them that have bypassed the cache, because it could not answer or could not store the value.
 	Loads    uint64 `json:"loads"`

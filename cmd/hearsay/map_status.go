@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -193,6 +194,7 @@ func printMapStatus(t *terminal, m *api.MapStatus) error {
 	if err := table(t.stdout, rows); err != nil {
 		return err
 	}
+	printLimitCauses(t, m.Members)
 	for _, p := range m.Problems {
 		where := ""
 		if len(p.Members) > 0 {
@@ -201,6 +203,19 @@ func printMapStatus(t *terminal, m *api.MapStatus) error {
 		fmt.Fprintf(t.stdout, "%s\n  %s\n", escape(fmt.Sprintf("%s (%s): %s%s", p.Code, p.Severity, where, p.Cause)), escape(p.Remedy))
 	}
 	return nil
+}
+
+// printLimitCauses says why members have less memory for a map than its own limit.
+func printLimitCauses(t *terminal, members []api.MapMember) {
+	names := map[string][]string{}
+	for i := range members {
+		if one := &members[i]; one.LimitCause != "" {
+			names[one.LimitCause] = append(names[one.LimitCause], one.Name)
+		}
+	}
+	for _, cause := range slices.Sorted(maps.Keys(names)) {
+		fmt.Fprintln(t.stdout, escape("limit: on "+plaintext.Some(names[cause], 5)+", "+cause))
+	}
 }
 
 // mapFigures returns the numbers of a whole map, to follow its summary.

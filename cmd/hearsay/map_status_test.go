@@ -41,3 +41,11 @@ func TestTheStatusOfACacheHasItsLoads(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestTheStatusOfAMapSaysWhyItsLimitIsLower(t *testing.T) {
+	m := api.MapStatus{Name: "pages", Members: []api.MapMember{{Name: "a", LimitCause: "memory is short"}, {Name: "b"}, {Name: "c", LimitCause: "memory is short"}}}
+	var out strings.Builder
+	if err := printMapStatus(&terminal{stdout: &out}, &m); err != nil || !strings.HasSuffix(out.String(), "-\nlimit: on a, c, memory is short\n") {
+		t.Errorf("%v; printed:\n%s", err, &out)
+	}
+}

@@ -57,9 +57,10 @@ dnsPreferZone: false
 # Sharded maps that the agents hold (docs/maps.md). Each is a name, or has options:
 #   [carts, {name: pages, cache: true, copies: 1, ttl: 5m, maxBytes: 256Mi, nearTTL: 1s}]
 # nearTTL is how long an agent may repeat what it has read from a cache, without asking the key's owner.
-# maxBytes is the memory for the map at each agent. The chart refuses a sum above resources.limits.memory. The maps without one
-# share half of that limit, and take at most 1Gi each. Unless a map is a cache, its files take up to three times
-# its memory, so the chart refuses a StatefulSet whose storage is too small. One map with the default limit needs 5Gi.
+# maxBytes is the memory for the map at each agent. Set resources.limits.memory to 1.5 times their sum plus 64Mi, or the maps may get
+# less. The chart refuses a sum above that limit. The maps without maxBytes share half of the limit, and take at most 1Gi each.
+# Unless a map is a cache, its files take up to three times its memory, so the chart refuses a StatefulSet whose storage is too
+# small. One map with the default limit needs 5Gi.
 maps: []
 
 # An existing etcd cluster, from which the agents serve sessions, locks and transactions.

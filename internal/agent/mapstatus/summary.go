@@ -127,6 +127,7 @@ func rowOf(h *holder) api.MapMember {
 	case s != nil:
 		m.Reported, m.Full, m.Keys, m.Owned = true, s.Full, s.Keys, s.Owned
 		m.Bytes, m.MaxBytes, m.DiskBytes = s.Bytes, s.MaxBytes, s.DiskBytes
+		m.LimitCause = s.LimitCause
 		m.CallsPerSecond = math.Round(s.CallsPerSecond)
 		m.Loads, m.Bypasses = s.Loads, s.Bypasses
 	case h.State == member.Dead:

@@ -36,5 +36,8 @@ func ProgramLimitsGo() bool { return ofProgram() != None }
 
 var ownCgroup = sync.OnceValue(func() Cgroup { return FindCgroup(os.DirFS("/")) })
 
-// OfProcess returns the limit of the process's cgroup in bytes, or the program's limit for Go if that is lower. It reads a few files.
-func OfProcess() int64 { return min(ownCgroup().Limit(), ofProgram()) }
+// OfCgroup returns the limit of the process's cgroup in bytes. It reads a few files.
+func OfCgroup() int64 { return ownCgroup().Limit() }
+
+// OfProcess returns [OfCgroup], or the program's limit for Go if that is lower.
+func OfProcess() int64 { return min(OfCgroup(), ofProgram()) }

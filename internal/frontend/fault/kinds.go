@@ -144,7 +144,15 @@ func mapFull(m *sharding.Status) string {
 		return fmt.Sprintf("the map %q refuses writes that add data, because %s", m.Name, m.Shortage)
 	}
 	isNear := m.Bytes >= m.MaxBytes-m.MaxBytes/32
-	return causeIf((m.Full || m.WasFull) && isNear, "the map %q has reached its memory limit of %s, and refuses writes that add data", m.Name, plaintext.Size(m.MaxBytes))
+	return causeIf((m.Full || m.WasFull) && isNear, "the map %q has reached its memory limit of %s, and refuses writes that add data", m.Name, memoryLimit(m))
+}
+
+// memoryLimit describes the limit of a map, with its cause if that is not the map's own setting.
+func memoryLimit(m *sharding.Status) string {
+	if m.LimitCause == "" {
+		return plaintext.Size(m.MaxBytes)
+	}
+	return fmt.Sprintf("%s (%s)", plaintext.Size(m.MaxBytes), m.LimitCause)
 }
 
 // mapNearlyFull leaves out a cache, which is meant to be full, and a full map, which says more.
@@ -156,7 +164,7 @@ func mapNearlyFull(m *sharding.Status) string {
 		return fmt.Sprintf("the map %q may soon refuse writes, because %s", m.Name, m.Scarcity)
 	}
 	isNear := m.MaxBytes > 0 && float64(m.Bytes) >= float64(m.MaxBytes)*nearlyFull/100
-	return causeIf(isNear && !m.Cache, "the map %q uses more than %d %% of its memory limit of %s", m.Name, nearlyFull, plaintext.Size(m.MaxBytes))
+	return causeIf(isNear && !m.Cache, "the map %q uses more than %d %% of its memory limit of %s", m.Name, nearlyFull, memoryLimit(m))
 }
 
 func mapMayLackWrites(m *sharding.Status) string {

@@ -56,6 +56,7 @@ type Status struct {
 
 	Keys, OwnedKeys            int
 	Bytes, MaxBytes, DiskBytes int64
+	LimitCause                 string  // set if the memory of the process makes MaxBytes less than the map's own limit
 	Full                       bool    // it refuses writes that add data
 	WasFull                    bool    // it has done so within the last five minutes
 	Shortage                   string  // set if it does so because too few disks have room

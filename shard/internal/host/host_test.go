@@ -24,6 +24,7 @@ import (
 func idleHost(t *testing.T, node *hearsay.Node) *Host {
 	h := &Host{run: 1, ctx: t.Context(), node: node, log: slog.New(slog.DiscardHandler), cfg: Config{Name: "m", Shards: 1, MaxBytes: 1 << 20}}
 	h.cfg.OnViolation = func(bug error) { t.Error(bug) }
+	h.joinAllowance(t.Context())
 	h.site = sharding.Site{ForgetAfter: time.Hour, IsRetired: func(member.NodeID, uint64) bool { return false }}
 	h.ledger, h.doubts, h.roster = newLedger(h), newDoubts(h), roster.New(t.Context(), node, "m", 1, 3, &place.Status{})
 	h.shards = []*shard{newShard(h, 0)}

@@ -1,36 +1,56 @@
 package host
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay"
+	"github.com/hearsay-gossip/hearsay/internal/base/memlimit"
+	"github.com/hearsay-gossip/hearsay/internal/base/plaintext"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
 )
 
-// The maps of a node that have no MaxBytes share one allowance, which is half of the process's memory limit. None of them has a part
-// reserved, so an empty map takes nothing from the others. Caches give way: a map that cannot evict may take all that the others of its
-// kind have left, and the caches divide the rest.
+// The maps of a node share one allowance, which is what fits into the process's cgroup. Those that have no MaxBytes also share half of
+// the process's memory limit. No map has a part reserved, so an empty one takes nothing from the others. Caches give way: a map that
+// cannot evict may take all that the others of its kind have left, the caches that have a MaxBytes divide the rest, and the other caches
+// divide what remains then.
+//
+// GOMEMLIMIT does not lower the allowance. Nothing is killed at that limit, and a program may have set it below a MaxBytes on purpose.
 
 const (
 	// defaultBytes is the most that one map without a MaxBytes takes.
 	defaultBytes = 1 << 30
+	// baseBytes is what the allowance leaves to a process beside its maps. An agent in a small cluster needs nearly that much.
+	baseBytes = 64 << 20
 	// allowanceSteps is in how many steps the limit of a cache follows the other maps. Each step costs a message to all members.
 	allowanceSteps = 64
 	// rereadAfter is how long a map trusts the limit of the process. That of a container can change while it runs.
 	rereadAfter = time.Minute
 )
 
-// allowance is the memory for the maps of one node that have no MaxBytes.
+// allowance is the memory for the maps of one node.
 type allowance struct {
-	bytes atomic.Int64
-	hosts atomic.Pointer[[]*Host] // it is replaced under the lock of allowances
+	cgroupLimit, processLimit atomic.Int64
+	hosts                     atomic.Pointer[[]*Host] // it is replaced under the lock of allowances
 }
 
-// allowances has the allowance of each node of this process that uses one.
+// forAll returns the memory for all maps together. A full map adds up to 1.4 times its bytes to the process, so they get two thirds of
+// what the base leaves. In a cgroup of less than 256 MiB that would be little or nothing, and they get half of it.
+func (a *allowance) forAll() int64 {
+	limit := a.cgroupLimit.Load()
+	beyondBase := limit - baseBytes
+	return max(limit/2, beyondBase-beyondBase/3)
+}
+
+// forDefaults returns the memory for the maps that have no MaxBytes. It is at most [allowance.forAll].
+func (a *allowance) forDefaults() int64 { return a.processLimit.Load() / 2 }
+
+// allowances has the allowance of each node of this process that holds a map.
 var allowances = struct {
 	sync.Mutex
 	byNode map[*hearsay.Node]*allowance
@@ -40,20 +60,17 @@ var allowances = struct {
 type memory struct {
 	bytes      atomic.Int64
 	ownedBytes atomic.Int64 // of a cache: the part of the bytes that is in this member's own shards
-	allowance  *allowance   // nil if the map has a MaxBytes
-	evicts     atomic.Bool  // all members have opened the map as a cache
+	allowance  *allowance
+	evicts     atomic.Bool // all members have opened the map as a cache
 
 	// Only the goroutine that keeps the status uses the following fields.
 	limitRead    time.Time // when the limit of the process last was
 	limitLowered time.Time // when the limit in the status last was
 }
 
-// joinAllowance has a map without a MaxBytes use the allowance of its node, until ctx ends.
+// joinAllowance has a map use the allowance of its node, until ctx ends.
 func (h *Host) joinAllowance(ctx context.Context) {
 	h.evicts.Store(h.cfg.Cache)
-	if h.cfg.MaxBytes > 0 {
-		return
-	}
 	allowances.Lock()
 	defer allowances.Unlock()
 	a := allowances.byNode[h.node]
@@ -79,7 +96,8 @@ func (h *Host) leaveAllowance() {
 }
 
 func (h *Host) readProcessLimit() {
-	h.allowance.bytes.Store(h.cfg.ProcessLimit() / 2)
+	h.allowance.cgroupLimit.Store(cmp.Or(h.cfg.CgroupLimit, memlimit.OfCgroup()))
+	h.allowance.processLimit.Store(cmp.Or(h.cfg.ProcessLimit, memlimit.OfProcess()))
 	h.limitRead = time.Now()
 }
 
@@ -90,9 +108,18 @@ type usage struct {
 	caches    int64 // their number
 }
 
-// usageBeside returns the usage of all maps but one.
-func (a *allowance) usageBeside(own *Host) (u usage) {
+func (u usage) total() int64 { return u.kept + u.evictable }
+
+// shareOf returns what one more cache may take of the room for caches. It may use what the others do not, and can always claim an equal share.
+func (u usage) shareOf(room int64) int64 { return max(room-u.evictable, room/(u.caches+1)) }
+
+// usageBeside returns the usage of all maps but one: of those that have a MaxBytes, and of the others.
+func (a *allowance) usageBeside(own *Host) (sized, defaults usage) {
 	for _, h := range *a.hosts.Load() {
+		u := &defaults
+		if h.isSized() {
+			u = &sized
+		}
 		switch {
 		case h == own:
 		case h.evicts.Load():
@@ -102,24 +129,50 @@ func (a *allowance) usageBeside(own *Host) (u usage) {
 			u.kept += h.bytes.Load()
 		}
 	}
-	return u
+	return sized, defaults
 }
+
+func (h *Host) isSized() bool { return h.cfg.MaxBytes > 0 }
+
+// ownLimit returns the memory that the copies may take in a process that has plenty.
+func (h *Host) ownLimit() int64 { return cmp.Or(h.cfg.MaxBytes, defaultBytes) }
 
 // room returns the memory that the copies may take at present. It is 0 or less if other maps have used up the allowance.
 func (h *Host) room() int64 {
-	if h.allowance == nil {
-		return h.cfg.MaxBytes
-	}
-	all, others := h.allowance.bytes.Load(), h.allowance.usageBeside(h)
-	room := all - others.kept
-	if h.evicts.Load() { // a cache may use what the others do not, and can always claim an equal share
-		room = max(room-others.evictable, room/(others.caches+1))
-		step := max(1, all/allowanceSteps)
-		if room < min(all, defaultBytes) {
-			room = room / step * step
+	a, evicts := h.allowance, h.evicts.Load()
+	sized, defaults := a.usageBeside(h)
+	most := min(h.ownLimit(), a.forAll())
+	room, rivals := a.forAll()-sized.kept-defaults.kept, sized
+	if !h.isSized() {
+		if evicts {
+			room -= sized.evictable
 		}
+		most = min(most, a.forDefaults())
+		room, rivals = min(room, a.forDefaults()-defaults.kept), defaults
 	}
-	return min(room, defaultBytes)
+	if !evicts {
+		return min(room, most)
+	}
+	room = rivals.shareOf(room)
+	if room >= most {
+		return most
+	}
+	step := max(1, most/allowanceSteps)
+	return room / step * step
+}
+
+// limitCause says why some room is less than the map's own limit. It is "" if it is not.
+func (h *Host) limitCause(room int64) string {
+	if room >= h.ownLimit() {
+		return ""
+	}
+	a := h.allowance
+	sized, _ := a.usageBeside(h)
+	hasWholeHalf := !h.isSized() && a.forAll()-sized.total() >= a.forDefaults()
+	if hasWholeHalf {
+		return "the maps without a limit of their own share half of the process's memory limit of " + plaintext.Size(a.processLimit.Load())
+	}
+	return fmt.Sprintf("all maps together get %s of the process's memory limit of %s", plaintext.Size(a.forAll()), plaintext.Size(a.cgroupLimit.Load()))
 }
 
 // ConnectedRoom returns the memory limit of a map at a member that holds nothing of it.
@@ -127,7 +180,7 @@ func (cfg Config) ConnectedRoom() int64 {
 	if cfg.MaxBytes > 0 {
 		return cfg.MaxBytes
 	}
-	return min(cfg.ProcessLimit()/2, defaultBytes)
+	return min(cmp.Or(cfg.ProcessLimit, memlimit.OfProcess())/2, defaultBytes)
 }
 
 // maxBytes is the room as operators and other members see it, for whom 0 would mean that there is no limit.
@@ -146,21 +199,18 @@ func (h *Host) noteGrowth(growth int64) {
 	if hasReached(bytes, h.room()) {
 		h.hurry()
 	}
-	if a := h.allowance; a != nil {
-		others := a.usageBeside(h)
-		if hasReached(bytes+others.kept+others.evictable, a.bytes.Load()) {
-			for _, sharer := range *a.hosts.Load() {
-				sharer.hurry()
-			}
+	a := h.allowance
+	sized, defaults := a.usageBeside(h)
+	hasUsedUpHalf := !h.isSized() && hasReached(bytes+defaults.total(), a.forDefaults())
+	if hasUsedUpHalf || hasReached(bytes+sized.total()+defaults.total(), a.forAll()) {
+		for _, sharer := range *a.hosts.Load() {
+			sharer.hurry()
 		}
 	}
 }
 
 // reviewLimit tells the other members if the limit of a cache has changed, since the owners of its shards evict for it.
 func (h *Host) reviewLimit() {
-	if h.allowance == nil {
-		return
-	}
 	if time.Since(h.limitRead) >= rereadAfter {
 		h.readProcessLimit()
 	}
