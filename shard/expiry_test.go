@@ -3,6 +3,7 @@ package shard_test
 import (
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -155,4 +156,19 @@ func TestUpdatesUnderOneLockLeaveTheExpiryOfUpdatesInTurn(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestExpiryBeyondTheRangeOfTimesKeepsItsDirection(t *testing.T) {
+	withFleet(t, 2, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		for _, seconds := range []int64{1 << 44, 1 << 62, math.MaxInt64, -1 << 44, -1 << 62} {
+			if err := f.at(0).On(shard.Terms{Expires: time.Unix(seconds, 0)}).Put(t.Context(), "k", "v"); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(2 * time.Second)
+			e, err := f.at(1).Entry(t.Context(), "k")
+			if err != nil || e.Found != (seconds > 0) || (e.Found && e.Expires.UTC().Year() != 9999) {
+				t.Errorf("with an expiry at %d s, the entry is %+v, %v", seconds, e, err)
+			}
+		}
+	})
 }

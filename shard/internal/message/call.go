@@ -27,8 +27,19 @@ const (
 // Now returns the time as messages and records have it, in Unix microseconds.
 func Now() uint64 { return Micros(time.Now()) }
 
-// Micros converts a time. It never returns 0, which stands for never.
-func Micros(t time.Time) uint64 { return uint64(max(t.UnixMicro(), 1)) }
+// lastSecond is the end of the year 9999 in Unix seconds. RFC 3339, and thus JSON, has no later times.
+const lastSecond = 253402300799
+
+// Micros converts a time. It never returns 0, which stands for never. A time before 1970 or after 9999 becomes the nearest within them.
+func Micros(t time.Time) uint64 {
+	switch seconds := t.Unix(); { // unlike UnixMicro, it cannot overflow
+	case seconds < 0:
+		return 1
+	case seconds > lastSecond:
+		return lastSecond * 1e6
+	}
+	return uint64(max(t.UnixMicro(), 1))
+}
 
 // Term is one attempt of a run to own a shard.
 type Term struct{ N, Run uint64 }
