@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -226,4 +227,64 @@ func TestJoiningMemberOfACacheServesNoValueWhoseDeletionItMissed(t *testing.T) {
 			f.expect(1, fmt.Sprint(k), "")
 		}
 	})
+}
+
+func TestFullCacheKeepsItsNewestKeys(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		nodes, room int // the room is in keys
+		lag, reads  int // each key is read so many times, so many writes after its own
+	}{
+		{"read at once", 1, 500, 0, 1},
+		{"read later", 1, 500, 50, 1},
+		{"read later and often", 1, 500, 5, 3},
+		{"room for 16 keys", 3, 16, 0, 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			const size = 4000
+			withFleet(t, c.nodes, shard.Options[string]{Cache: true, MaxBytes: int64(c.room) * size}, func(t *testing.T, f *fleet) {
+				value, misses := strings.Repeat("v", size), 0
+				for k := range 3 * c.room {
+					f.put(0, fmt.Sprint(k), value)
+					if k >= c.lag {
+						misses += countMisses(t, f.at(0), slices.Repeat([]int{k - c.lag}, c.reads))
+					}
+				}
+				if misses > 0 {
+					t.Errorf("%d reads of %d new keys miss", misses, 3*c.room)
+				}
+			})
+		})
+	}
+}
+
+func TestKeysThatWereUsedAgainOutlastAScan(t *testing.T) {
+	const room, size, hot = 500, 4000, 50
+	value := strings.Repeat("v", size)
+	withFleet(t, 1, shard.Options[string]{Cache: true, MaxBytes: room * size}, func(t *testing.T, f *fleet) {
+		f.fill(hot, value)
+		countMisses(t, f.at(0), slices.Repeat(numbers(hot), 2))
+		for k := range 2 * room {
+			f.put(0, fmt.Sprint(hot+k), value)
+			countMisses(t, f.at(0), []int{hot + k})
+		}
+		if misses := countMisses(t, f.at(0), numbers(hot)); misses > hot/10 { // an LRU keeps none
+			t.Errorf("the scan has evicted %d of %d keys", misses, hot)
+		}
+	})
+}
+
+// countMisses reads some keys, and returns how many of the reads find nothing.
+func countMisses(t *testing.T, m *shard.Map[string], keys []int) (misses int) {
+	t.Helper()
+	for _, k := range keys {
+		_, found, err := m.Get(t.Context(), fmt.Sprint(k))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !found {
+			misses++
+		}
+	}
+	return misses
 }

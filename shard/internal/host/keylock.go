@@ -156,7 +156,7 @@ func (v *server) finishOperation(c parked, lock *keyLock, old replica.Record, ed
 	case failure.Status != message.OK:
 		v.primary.RespondForKey(c.Call, failure, old)
 	case edit.Action == message.Leave:
-		v.use(c.Key, true)
+		v.use(c.Key, 1)
 		_, answer := replica.SplitResult(result)
 		v.primary.RespondForKey(c.Call, message.Response{Value: answer}, old)
 	default:

@@ -121,7 +121,7 @@ func (v *server) fill(c parked, old replica.Record, now uint64) {
 		r, _ = v.host.describe(c, item.Record())
 		r.Dot = replica.Dot{}
 		v.primary.Propose(item)
-		v.use(c.Key, false)
+		v.use(c.Key, 2) // a load is a write and a read
 	default:
 		r = message.Unstored(c.Request)
 	}

@@ -10,7 +10,7 @@ import (
 // cell is the address of an item in the memory of a table. It is a multiple of 8.
 //
 //	width
-//	8      the rank; see [Replica.Use]
+//	8      the rank; see rank.go
 //	4      the index of the item's deadline plus 1, or 0
 //	       the item
 //	       padding to the next size; see [cellSize]

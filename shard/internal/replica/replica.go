@@ -174,26 +174,6 @@ func (r *Replica) Expired(now uint64) (key string, found bool) {
 	return r.table.cells.key(first.cell), true
 }
 
-// Use notes how much a key is worth keeping, unless it has a higher rank already. Only this copy knows the rank.
-func (r *Replica) Use(key string, rank uint64) {
-	t := &r.table
-	if at, found := t.find(key); found {
-		c := t.order.cell(at)
-		t.cells.setRank(c, max(t.cells.rank(c), rank))
-	}
-}
-
-// Sample returns the key that a random number selects, and its rank, if that is below a bound. The copy must not be empty.
-func (r *Replica) Sample(random uint, bound uint64) (key string, rank uint64, isBelow bool) {
-	t := &r.table
-	c := t.order.cell(t.order.draw(random))
-	rank = t.cells.rank(c)
-	if rank >= bound {
-		return "", 0, false
-	}
-	return t.cells.key(c), rank, true
-}
-
 // Dedup returns the last deduplication record of a client session, or zero.
 func (r *Replica) Dedup(session uint64) Dedup { return r.dedups[session] }
 

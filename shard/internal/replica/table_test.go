@@ -14,12 +14,17 @@ import (
 	"github.com/hearsay-gossip/hearsay/internal/base/offheap"
 )
 
-// modeled is a copy with Go maps of the same items and ranks.
+// modeled is a copy with Go maps of the same items and uses.
 type modeled struct {
 	*Replica
 	items map[string]Item
-	ranks map[string]uint64
+	uses  map[string]use
 }
+
+// use says how often a key was used, and when last.
+type use struct{ times, last uint64 }
+
+const lastUse = 100
 
 func (m modeled) set(item Item) {
 	m.Set(item)
@@ -27,7 +32,7 @@ func (m modeled) set(item Item) {
 	m.items[key] = item
 	if record == "" {
 		delete(m.items, key)
-		delete(m.ranks, key)
+		delete(m.uses, key)
 	}
 }
 
@@ -59,8 +64,13 @@ func (m modeled) check(t *rapid.T, probe string) {
 		t.Fatalf("at %d, the expired key is %q; early: %t, due: %t", earliest, key, isEarly, isDue)
 	}
 	if len(sorted) > 0 {
-		if key, rank, _ := m.Sample(uint(len(probe))*7919, math.MaxUint64); m.items[key] == "" || rank != m.ranks[key] {
-			t.Fatalf("the sample is %q with rank %d, want %d", key, rank, m.ranks[key])
+		key, idleness, _ := m.Sample(uint(len(probe))*7919, lastUse, -1)
+		want := int64(lastUse - m.uses[key].last)
+		if m.uses[key].times < provenUses {
+			want *= provenLife
+		}
+		if m.items[key] == "" || idleness != want {
+			t.Fatalf("the sample is %q with idleness %d, want %d", key, idleness, want)
 		}
 	}
 
@@ -86,8 +96,8 @@ func TestTablesAndTheirClonesAgreeWithGoMapsAndSortedSlices(t *testing.T) {
 			stem := []string{"", "\x00", "\xff", strings.Repeat("long", 40)}[random.IntN(4)]
 			return stem + strings.TrimPrefix(fmt.Sprint(random.IntN(200)), "0")
 		}
-		m := modeled{New(), map[string]Item{}, map[string]uint64{}}
-		other := modeled{New(), map[string]Item{}, map[string]uint64{}}
+		m := modeled{New(), map[string]Item{}, map[string]use{}}
+		other := modeled{New(), map[string]Item{}, map[string]use{}}
 		for range 5 {
 			deletions := rapid.SampledFrom([]int{0, 30, 100}).Draw(t, "percent of deletions")
 			size := rapid.SampledFrom([]int{1, 20, 300, 6000}).Draw(t, "size")
@@ -100,15 +110,15 @@ func TestTablesAndTheirClonesAgreeWithGoMapsAndSortedSlices(t *testing.T) {
 				}
 				v := Version{Dot: Dot{1, random.Uint64()}, Expires: random.Uint64N(2) * random.Uint64N(1000)}
 				m.set(NewItem(key, v, make([]byte, random.IntN(size))))
-				rank := random.Uint64N(100)
-				m.Use(key, rank)
-				m.ranks[key] = max(m.ranks[key], rank)
+				times, now := 1+random.Uint64N(2), random.Uint64N(lastUse+1)
+				m.Use(key, times, now)
+				m.uses[key] = use{m.uses[key].times + times, now}
 			}
 			m.check(t, drawKey())
 			if rapid.Bool().Draw(t, "clone") {
 				other.check(t, drawKey())
 				other.Free()
-				m, other = modeled{m.Clone(), maps.Clone(m.items), maps.Clone(m.ranks)}, m
+				m, other = modeled{m.Clone(), maps.Clone(m.items), maps.Clone(m.uses)}, m
 			}
 			if rapid.Bool().Draw(t, "swap") {
 				m, other = other, m
@@ -135,7 +145,7 @@ func TestAKeyWith116BytesOfDataCountsAsAtMost190(t *testing.T) {
 func TestKeysAreFoundWhileLeavesSplitAndJoin(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		random := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
-		m := modeled{New(), map[string]Item{}, map[string]uint64{}}
+		m := modeled{New(), map[string]Item{}, map[string]use{}}
 		defer m.Free()
 		drawKey := func() string {
 			return []string{"a", "a/long/stem/", "a/long/\x00\x00\x00", "b"}[random.IntN(4)] + fmt.Sprint(random.IntN(3000))
