@@ -1,6 +1,7 @@
 package shard_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -217,6 +218,55 @@ func TestGetAllLoadsItsMissingKeysAtOnce(t *testing.T) {
 		var err error
 		if took := elapsed(func() { got, err = f.at(0).GetAll(t.Context(), keys) }); took > 2*time.Second || err != nil || !maps.Equal(got, want) {
 			t.Errorf("got %d keys and %v after %v", len(got), err, took)
+		}
+	})
+}
+
+func TestAFullMapTakesWritesAsSoonAsItIsCleared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, hearsaytest.Options{Nodes: 3, Latency: 5 * time.Millisecond}, func(i int) shard.Options[string] {
+			return shard.WithShards(shard.Options[string]{Merge: union, MaxBytes: 100_000 << i}, 8)
+		})
+		f.settle()
+		m, value := f.at(1), strings.Repeat("v", 1000)
+		f.fill(50, value)
+		var backup bytes.Buffer
+		if err := m.Backup(t.Context(), &backup); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			for k := 0; m.Put(t.Context(), fmt.Sprint("more", k), value) == nil; k++ {
+			}
+			time.Sleep(time.Second)
+			for k := range 20 {
+				took := elapsed(func() { wantError(t, m.Put(t.Context(), fmt.Sprint("refused", k), value), shard.ErrFull, false) })
+				if took > 10*time.Millisecond {
+					t.Errorf("a full map refuses a write after %v, which is more than a round trip", took)
+				}
+			}
+			if err := errors.Join(m.Clear(t.Context()), m.Restore(t.Context(), bytes.NewReader(backup.Bytes()))); err != nil {
+				t.Fatal(err)
+			}
+			f.expectFilled(50, value)
+		}
+	})
+}
+
+func TestAMapThatStaysFullAfterDeletionsRefusesWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, hearsaytest.Options{Nodes: 2}, func(i int) shard.Options[string] {
+			return shard.WithShards(shard.Options[string]{Merge: union, MaxBytes: 10_000 << (10 * i)}, 8)
+		})
+		f.settle()
+		key := f.keyAt(1, 0)
+		f.put(1, key, strings.Repeat("v", 50_000))
+		time.Sleep(time.Second)
+		f.put(1, key, strings.Repeat("v", 20_000))
+		for _, limit := range []time.Duration{2 * time.Second, 0} { // only the first waits for news of the full member
+			took := elapsed(func() { wantError(t, f.at(1).Put(t.Context(), key, strings.Repeat("v", 30_000)), shard.ErrFull, false) })
+			if took > limit {
+				t.Errorf("the write is refused after %v, want at most %v", took, limit)
+			}
 		}
 	})
 }
