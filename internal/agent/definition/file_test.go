@@ -312,8 +312,10 @@ func TestLimitsAreTrue(t *testing.T) {
 		strings.Repeat(" ", FileMax):                        "<nil>",
 		strings.Repeat(" ", FileMax+1):                      "more than 16777216 bytes",
 		strings.Repeat("service {}\n", 1000):                "line 101, column 9: a service needs a name; and 899 more errors",
+		strings.Repeat("service {}\n", 102):                 "line 101, column 9: a service needs a name; and 1 more error\n",
+		strings.Repeat("service {}\n", 101):                 "line 101, column 9: a service needs a name\n",
 	} {
-		if _, err := Read("a", []byte(text)); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := Read("a", []byte(text)); !strings.Contains(fmt.Sprintln(err), want) {
 			t.Errorf("%.30s: %.200v, want %s", text, err, want)
 		}
 	}

@@ -61,10 +61,14 @@ const reportedMax = 100
 
 // err returns the errors.
 func (r *reader) err() error {
-	if more := len(r.errs) - reportedMax; more > 0 {
-		return errors.Join(append(r.errs[:reportedMax], fmt.Errorf("%w; and %d more errors", r.errs[reportedMax], more-1))...)
+	more, noun := len(r.errs)-reportedMax-1, "errors"
+	if more <= 0 {
+		return errors.Join(r.errs...)
 	}
-	return errors.Join(r.errs...)
+	if more == 1 {
+		noun = "error"
+	}
+	return errors.Join(append(r.errs[:reportedMax], fmt.Errorf("%w; and %d more %s", r.errs[reportedMax], more, noun))...)
 }
 
 // doubt warns of something in a file. In a request it passes without a word.

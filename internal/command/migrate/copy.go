@@ -103,7 +103,7 @@ func (c *copier) write(ctx context.Context, dryRun bool) error {
 		add(&c.changes, "%s: %s", c.titles[string(change.Key)], map[string]string{"create": "only in Consul", "change": "differs"}[change.Action])
 	}
 	if more := report.RecordsChanged - len(report.Records); more > 0 {
-		add(&c.changes, "%d more records differ", more)
+		add(&c.changes, "further records that differ: %d", more)
 	}
 	return err
 }
