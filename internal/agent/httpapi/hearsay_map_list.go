@@ -50,16 +50,16 @@ func (h *hearsayMapKeys) list(w http.ResponseWriter, r *http.Request, m maps.Map
 	if err != nil {
 		return err
 	}
-	if err := h.listings.take(r); err != nil {
+	stream, err := h.listings.takeToStream(w, r)
+	if err != nil {
 		return err
 	}
-	defer h.listings.release()
+	defer stream.release()
 	if r.Method == http.MethodHead {
 		w.Header().Set("Content-Type", jsonLines)
 		return checkShards(r, m)
 	}
-	pace.WaitForReader(w, readerPatience)
-	return writeListing(h.listings.yielding(w), r, limit, keysOnly, func(ctx context.Context) mapEntries {
+	return writeListing(stream, r, limit, keysOnly, func(ctx context.Context) mapEntries {
 		if q.Has("after") {
 			return m.After(ctx, q.Get("prefix"), q.Get("after"))
 		}

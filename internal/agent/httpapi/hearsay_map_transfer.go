@@ -6,15 +6,10 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"time"
 
-	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/pace"
 	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
-
-// readerPatience is how long a listing or a backup waits for its reader. Meanwhile it holds a turn and some pages, but no snapshot.
-const readerPatience = 5 * time.Minute
 
 // checkShards fails if a shard of a map is unavailable, while the answer can still have a status for that.
 func checkShards(r *http.Request, m maps.Map) error {
@@ -30,10 +25,11 @@ func countKeys(r *http.Request, m maps.Map) (int, error) {
 
 // backup writes the file of [shard.Map.Backup]. If that fails on the way, it breaks the connection, so that no client takes the part for the whole.
 func (h *hearsayMapKeys) backup(w http.ResponseWriter, r *http.Request, m maps.Map) error {
-	if err := h.listings.take(r); err != nil {
+	stream, err := h.listings.takeToStream(w, r)
+	if err != nil {
 		return err
 	}
-	defer h.listings.release()
+	defer stream.release()
 	if err := checkShards(r, m); err != nil {
 		return err
 	}
@@ -41,9 +37,8 @@ func (h *hearsayMapKeys) backup(w http.ResponseWriter, r *http.Request, m maps.M
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	pace.WaitForReader(w, readerPatience)
-	out := &notingWriter{Writer: w}
-	err := m.Backup(r.Context(), out)
+	out := &notingWriter{Writer: stream}
+	err = m.Backup(r.Context(), out)
 	if err != nil && out.hasWritten {
 		panic(http.ErrAbortHandler)
 	}

@@ -2,10 +2,12 @@ package httpapi
 
 import (
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
+	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/pace"
 )
 
 // The limits on connections allow thousands of requests at once, which is too many for those that hold much memory.
@@ -23,11 +25,11 @@ const (
 type turns struct {
 	kind    string // in the plural, for errors
 	running chan struct{}
-	blocked *blockedWrites
+	streams *mapStreams
 }
 
 func newTurns(kind string, limit int) turns {
-	return turns{kind, make(chan struct{}, limit), &blockedWrites{since: map[*yieldingWriter]time.Time{}}}
+	return turns{kind, make(chan struct{}, limit), new(mapStreams)}
 }
 
 // take waits for a turn, but no longer than mapPatience. Unless it fails, the caller must call release.
@@ -42,62 +44,97 @@ func (t turns) take(r *http.Request) error {
 		case <-impatient:
 			return refuse(http.StatusServiceUnavailable, api.ReasonUnavailable, "the agent is busy with too many "+t.kind)
 		case <-time.After(time.Second):
-			t.blocked.breakOldest()
+			t.streams.breakStalled(cap(t.running) / 2)
 		}
 	}
 }
 
 func (t turns) release() { <-t.running }
 
-// yielding returns a writer for a response that has a turn, waits long for its reader, and can be continued by another request. While
-// other requests wait for a turn, its write fails if the reader has stalled.
-func (t turns) yielding(w http.ResponseWriter) http.ResponseWriter {
-	return &yieldingWriter{w, t.blocked}
+// takeToStream is take for a response that waits long for its reader. Unless it fails, the caller must write to the stream, and release it.
+func (t turns) takeToStream(w http.ResponseWriter, r *http.Request) (*mapStream, error) {
+	if err := t.take(r); err != nil {
+		return nil, err
+	}
+	pace.WaitForReader(w, readerPatience)
+	s := &mapStream{ResponseWriter: w, turns: t}
+	t.streams.mu.Lock()
+	defer t.streams.mu.Unlock()
+	t.streams.all = append(t.streams.all, s)
+	return s, nil
 }
 
-// stallMin is how long a write must have waited for its reader before it gives way. It leaves time within mapPatience to use the turn.
-const stallMin = mapPatience / 2
+const (
+	// readerPatience is how long a stream waits for its reader while no other request needs its turn.
+	readerPatience = 5 * time.Minute
+	// stallMin is how long a write must have waited for its reader before it gives way. It leaves time within mapPatience to use the turn.
+	stallMin = mapPatience / 2
+)
 
-// blockedWrites has the writes in progress of the responses that yield their turns.
-type blockedWrites struct {
-	mu    sync.Mutex
-	since map[*yieldingWriter]time.Time
+// mapStreams are the streams that have a turn.
+//
+// A stream keeps its pages while it waits for its reader, so it can give its turn to another request only by ending. A backup or a watch
+// must then begin anew, and many slow readers could keep breaking each other off. So the streams in the older half of the turns never
+// give way, and are sure to finish. The other half keeps stalled readers from holding up anybody else.
+type mapStreams struct {
+	mu  sync.Mutex
+	all []*mapStream // the oldest first
 }
 
-// breakOldest makes the write fail that has waited longest, if that is stalled.
-func (all *blockedWrites) breakOldest() {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	var oldest *yieldingWriter
+// breakStalled makes the write fail that has waited longest, if that is stalled. It spares a number of the oldest streams.
+func (ss *mapStreams) breakStalled(spared int) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	var longest *mapStream
 	before := time.Now().Add(-stallMin)
-	for w, since := range all.since {
-		if !since.After(before) {
-			oldest, before = w, since
+	for _, s := range ss.all[min(spared, len(ss.all)):] {
+		if !s.writingSince.IsZero() && !s.writingSince.After(before) {
+			longest, before = s, s.writingSince
 		}
 	}
-	if oldest != nil {
-		delete(all.since, oldest)
-		_ = http.NewResponseController(oldest).SetWriteDeadline(time.Unix(1, 0)) // it fails if the connection is closed
+	if longest != nil {
+		longest.writingSince = time.Now()                                         // the next request that waits breaks another
+		_ = http.NewResponseController(longest).SetWriteDeadline(time.Unix(1, 0)) // it fails if the connection is closed
 	}
 }
 
-type yieldingWriter struct {
+// mapStream is a response that may have to give its turn to a request that waits. Its write then fails.
+type mapStream struct {
 	http.ResponseWriter
-	blocked *blockedWrites
+	turns        turns
+	writingSince time.Time // zero between two writes; the mu of the streams guards it
+}
+
+// release ends the turn, unless it has done so before. The response may go on, and no longer gives way.
+func (s *mapStream) release() {
+	ss := s.turns.streams
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if i := slices.Index(ss.all, s); i >= 0 {
+		ss.all = slices.Delete(ss.all, i, i+1)
+		s.turns.release()
+	}
+}
+
+func (s *mapStream) noteWriting(since time.Time) {
+	s.turns.streams.mu.Lock()
+	defer s.turns.streams.mu.Unlock()
+	s.writingSince = since
 }
 
 // Write implements http.ResponseWriter.
-func (w *yieldingWriter) Write(b []byte) (int, error) {
-	all := w.blocked
-	all.mu.Lock()
-	all.since[w] = time.Now()
-	all.mu.Unlock()
-	n, err := w.ResponseWriter.Write(b)
-	all.mu.Lock()
-	delete(all.since, w)
-	all.mu.Unlock()
-	return n, err
+func (s *mapStream) Write(b []byte) (int, error) {
+	s.noteWriting(time.Now())
+	defer s.noteWriting(time.Time{})
+	return s.ResponseWriter.Write(b)
+}
+
+// FlushError is for http.ResponseController.
+func (s *mapStream) FlushError() error {
+	s.noteWriting(time.Now())
+	defer s.noteWriting(time.Time{})
+	return http.NewResponseController(s.ResponseWriter).Flush()
 }
 
 // Unwrap is for http.ResponseController.
-func (w *yieldingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+func (s *mapStream) Unwrap() http.ResponseWriter { return s.ResponseWriter }

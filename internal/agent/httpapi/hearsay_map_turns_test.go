@@ -1,19 +1,20 @@
 package httpapi
 
 import (
-	"context"
+	"bufio"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hearsay-gossip/hearsay/client/api"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/internal/agent/httpapi/internal/pace"
 	"github.com/hearsay-gossip/hearsay/internal/agent/maps"
 )
 
@@ -52,53 +53,69 @@ func TestListingsAndBackupsTakeTurns(t *testing.T) {
 	})
 }
 
-// breakableWriter is a stalledWriter whose write fails if its deadline is moved into the past.
-type breakableWriter struct {
-	*httptest.ResponseRecorder
-	ctx   context.Context
-	abort context.CancelFunc
-}
-
-func (w breakableWriter) Write([]byte) (int, error) {
-	<-w.ctx.Done()
-	return 0, os.ErrDeadlineExceeded
-}
-
-func (w breakableWriter) SetWriteDeadline(deadline time.Time) error {
-	if !deadline.IsZero() && deadline.Before(time.Now()) {
-		w.abort()
+// stall sends a request, and reads nothing until the result is called. That reports whether the response goes on to a line with some text.
+func stall(t *testing.T, conn net.Conn, path string) (readsOn func(text string) bool) {
+	t.Helper()
+	_, err := io.WriteString(conn, "GET "+api.MapsPath+"m/"+path+" HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	check(t, err)
+	time.Sleep(100 * time.Millisecond) // so the requests come in order
+	return func(text string) bool {
+		defer conn.Close()
+		resp, err := http.ReadResponse(bufio.NewReader(conn), nil) //nolint:bodyclose // that would wait for the end of a watch
+		if err != nil {
+			return false
+		}
+		for lines := bufio.NewReader(resp.Body); err == nil; {
+			var line string
+			line, err = lines.ReadString('\n')
+			if strings.Contains(line, text) {
+				return true
+			}
+		}
+		return false
 	}
-	return nil
 }
 
-func TestAStalledListingGivesWayOnlyToARequestThatWaits(t *testing.T) {
+func TestAStalledResponseGivesWayOnlyToARequestThatWaits(t *testing.T) {
+	for path, end := range map[string]string{"keys": `"complete":true`, "backup": "last value", "keys?watch": `"current":true`} {
+		t.Run(path, func(t *testing.T) {
+			withMapAgents(t, 1, 1, maps.Config{}, func(t *testing.T, _ *hearsaytest.Cluster, agents []*mapAgent) {
+				a := agents[0]
+				a.want(http.StatusOK, "PUT", "keys", linesOf("k", 8, strings.Repeat("v", pace.PartMax)))
+				a.put("z", "last value")
+				connect := a.listen()
+				var clients []func(string) bool
+				for range listingsMax {
+					clients = append(clients, stall(t, connect(), path))
+				}
+				synctest.Sleep(time.Minute)
+				a.want(http.StatusOK, "GET", "backup", "")
+				a.want(http.StatusOK, "GET", "keys", "")
+				for i, readsOn := range clients {
+					if got, want := readsOn(end), i != listingsMax/2; got != want {
+						t.Errorf("client %d gets its whole response: %t, want %t", i, got, want)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestTheFirstOfManySlowWatchersAreSureToFinish(t *testing.T) {
 	withMapAgents(t, 1, 1, maps.Config{}, func(t *testing.T, _ *hearsaytest.Cluster, agents []*mapAgent) {
 		a := agents[0]
-		a.put("k", "v")
-		all, abortAll := context.WithCancel(t.Context())
-		var clients sync.WaitGroup
-		defer clients.Wait()
-		defer abortAll()
-		var ended atomic.Int64
-		for range listingsMax {
-			r := httptest.NewRequestWithContext(t.Context(), "GET", "http://localhost"+api.MapsPath+"m/keys", nil)
-			r.RemoteAddr = "127.0.0.1:5"
-			w := breakableWriter{ResponseRecorder: httptest.NewRecorder()}
-			w.ctx, w.abort = context.WithCancel(all)
-			clients.Go(func() {
-				a.server.ServeHTTP(w, r)
-				ended.Add(1)
-			})
+		a.want(http.StatusOK, "PUT", "keys", linesOf("k", 8, strings.Repeat("v", pace.PartMax)))
+		connect := a.listen()
+		var watchers []func(string) bool
+		for range 3 * listingsMax {
+			watchers = append(watchers, stall(t, connect(), "keys?watch"))
+			time.Sleep(time.Second)
 		}
-		synctest.Sleep(time.Minute)
-		if n := ended.Load(); n != 0 {
-			t.Errorf("%d listings have ended although nobody waits", n)
-		}
-		a.want(http.StatusOK, "GET", "backup", "")
-		a.want(http.StatusOK, "GET", "keys", "")
-		synctest.Wait()
-		if n := ended.Load(); n != 1 {
-			t.Errorf("%d listings have ended for one turn", n)
+		a.hasKeys("", 8)
+		for i, readsOn := range watchers {
+			if isCurrent := readsOn(`"current":true`); !isCurrent && i < listingsMax/2 {
+				t.Errorf("later watchers have broken off watcher %d", i)
+			}
 		}
 	})
 }

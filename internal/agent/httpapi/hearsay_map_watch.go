@@ -26,11 +26,11 @@ func (h *hearsayMapKeys) watch(w http.ResponseWriter, r *http.Request, m maps.Ma
 		return nil
 	}
 	// The present entries cost as much as a listing. An outage may last long, so it also ends the turn.
-	if err := h.listings.take(r); err != nil {
+	stream, err := h.listings.takeToStream(w, r)
+	if err != nil {
 		return err
 	}
-	endTurn := sync.OnceFunc(h.listings.release)
-	defer endTurn()
+	defer stream.release()
 	h.waiters.streams.Add(1)
 	defer h.waiters.streams.Add(-1)
 
@@ -40,10 +40,9 @@ func (h *hearsayMapKeys) watch(w http.ResponseWriter, r *http.Request, m maps.Ma
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
 		defer close(queue)
-		failure = queueChanges(ctx, queue, m, prefix, keysOnly, endTurn)
+		failure = queueChanges(ctx, queue, m, prefix, keysOnly, stream.release)
 	})
-	pace.WaitForReader(w, readerPatience)
-	hasBegun := queue.writeTo(ctx, w)
+	hasBegun := queue.writeTo(ctx, stream)
 	cancel()
 	watcher.Wait()
 	switch {
