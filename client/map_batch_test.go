@@ -55,3 +55,15 @@ func TestOnlyTheRefusalOfAnOlderAgentIsBlamedOnItsAge(t *testing.T) {
 		}
 	}
 }
+
+func TestTheListingOfAnOlderAgentIsCopiedAsAListing(t *testing.T) {
+	agent := &listingAgent{responses: []string{"400", `{"key":"a","value":"1"}{"complete":true}`, `{"written":1}`}}
+	cl, err := New("localhost:1", Options{HTTP: &http.Client{Transport: agent}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := cl.Map("copy").PutAll(t.Context(), cl.Map("m").All(t.Context(), ""), 0)
+	if n != 1 || err != nil || !strings.Contains(agent.bodies, `"etag":`) {
+		t.Errorf("PutAll returns %d and %v, and has sent %q", n, err, agent.bodies)
+	}
+}

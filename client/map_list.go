@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
@@ -26,13 +27,17 @@ const (
 	mapPauseMax = 5 * time.Second
 )
 
+// unknownETag stands in for the ETags that the listings of release 0.12 lack. An import knows the entry of a listing by its ETag, and
+// would otherwise give a permanent key the TTL of the map. No key has this one, so it fails as a condition.
+const unknownETag = `"unknown"`
+
 // errRepeated is for a server that ignores the parameters of a request, as a wrongly configured cache does.
 var errRepeated = errors.New("the listing is incomplete: a page repeats an earlier key")
 
 // All yields the entries whose keys begin with a prefix, in the order of the keys' bytes. They are no snapshot of one moment. It fetches them
 // in pages, and continues behind the last key if a connection breaks. If they are incomplete, the sequence ends with an error.
 //
-// An agent of release 0.12 has no pages. It returns all entries at once, in no particular order.
+// An agent of release 0.12 has no pages. It returns all entries at once, in no particular order, and each has the ETag "unknown".
 func (m Map) All(ctx context.Context, prefix string) iter.Seq2[api.MapEntry, error] {
 	return m.list(ctx, prefix, false)
 }
@@ -61,6 +66,7 @@ func (m Map) listPages(ctx context.Context, q url.Values, yield func(api.MapEntr
 		hasMore, err := m.listPage(ctx, q, func(e api.MapEntry) bool {
 			q.Set("after", string(e.Key))
 			pause = mapPauseMin
+			e.ETag = cmp.Or(e.ETag, unknownETag)
 			return yield(e)
 		})
 		refusal, isRefused := errors.AsType[*Error](err)

@@ -10,11 +10,19 @@ import (
 	"testing/synctest"
 )
 
-// listingAgent answers each request with the next of some responses, and notes the queries. An empty response stands for a refused connection.
-type listingAgent struct{ responses, queries []string }
+// listingAgent answers each request with the next of some responses, and notes the queries and bodies. An empty response stands for a
+// refused connection.
+type listingAgent struct {
+	responses, queries []string
+	bodies             string
+}
 
 func (a *listingAgent) RoundTrip(r *http.Request) (*http.Response, error) {
 	a.queries = append(a.queries, strings.NewReplacer("limit=10000", "limit", "&prefix=", "").Replace(r.URL.RawQuery))
+	if r.Body != nil {
+		body, _ := io.ReadAll(r.Body) // it is in memory
+		a.bodies += string(body)
+	}
 	response := a.responses[0]
 	if len(a.responses) > 1 {
 		a.responses = a.responses[1:]

@@ -12,7 +12,7 @@ type MapEntry struct {
 	Missing bool      `json:"missing,omitempty"` // only the watch of a key has such entries
 	Expires time.Time `json:"expires,omitzero"`
 	// ETag differs after each write of the key, and is the same at all agents. It includes its quotes.
-	// The listings of release 0.12 have none.
+	// The listings of release 0.12 have none, so package client gives their entries the ETag "unknown".
 	ETag string `json:"etag,omitempty"`
 	// Concurrent is 0, or the number of values that were written concurrently. Listings do not say.
 	Concurrent int `json:"concurrent,omitempty"`

@@ -277,14 +277,14 @@ func (c *mapListCmd) printArray(t *terminal, list mapListing) error {
 	})
 }
 
-// inOrder yields a listing in the order of its keys, and notes its progress. An agent of release 0.12, whose entries have no ETags, neither
-// sorts them nor waits for a slow reader, so they are gathered first.
+// inOrder yields a listing in the order of its keys, and notes its progress. An agent of release 0.12, whose ETags are unknown, neither
+// sorts its entries nor waits for a slow reader, so they are gathered first.
 func inOrder(listing iter.Seq2[api.MapEntry, error], p *progress) iter.Seq2[api.MapEntry, error] {
 	return func(yield func(api.MapEntry, error) bool) {
 		var unsorted []api.MapEntry
 		for e, err := range listing {
 			p.renew()
-			if err == nil && e.ETag == "" {
+			if err == nil && e.ETag == `"unknown"` {
 				unsorted = append(unsorted, e)
 			} else if !yield(e, err) || err != nil {
 				return

@@ -96,7 +96,7 @@ func TestALongDeletionTimesOutOnlyIfTheAgentFreezes(t *testing.T) {
 }
 
 func TestOnlyTheListingOfAnOlderAgentIsGatheredAndSorted(t *testing.T) {
-	for etag, want := range map[string]string{"": "read b, read a, print a, print b", `"v"`: "read b, print b, read a, print a"} {
+	for etag, want := range map[string]string{`"unknown"`: "read b, read a, print a, print b", `"v"`: "read b, print b, read a, print a"} {
 		var steps []string
 		listing := func(yield func(api.MapEntry, error) bool) {
 			for _, key := range []string{"b", "a"} {
