@@ -136,8 +136,8 @@ func (u *mapUpload) flush(ctx context.Context) {
 
 // send writes the part, and notes the outcome. It needs mu.
 func (u *mapUpload) send(ctx context.Context) {
-	part := u.part.Bytes()
-	u.part = new(bytes.Buffer) // the transport may still read the old one after the response
+	part := append(u.part.Bytes(), `{"complete":true}`+"\n"...) // without this line, the agent takes entries with ETags for a truncated listing
+	u.part = new(bytes.Buffer)                                  // the transport may still read the old one after the response
 	var result api.MapWritten
 	resp, err := u.m.c.exchange(ctx, http.MethodPut, u.path, "application/x-ndjson", bytes.NewReader(part))
 	if err == nil {

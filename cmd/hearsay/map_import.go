@@ -28,7 +28,7 @@ func (mapImportCmd) Help() string {
 	return `Reads the output of "map list --json", or lines such as {"key": "a", "value": "b"}, which may be compressed with gzip. ` +
 		"Entries keep their expiry times, and those that have expired are left out. Other keys stay as they are.\n\n" +
 		"The command writes while it reads. It stops at the first bad line, and says how many keys it has written before. " +
-		"If an import is interrupted, run it again."
+		"It also fails if a listing lacks its end. If an import is interrupted, run it again."
 }
 
 func (c *mapImportCmd) Run(t *terminal) error {

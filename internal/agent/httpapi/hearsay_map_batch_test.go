@@ -153,7 +153,7 @@ func TestAClientWritesReadsAndDeletesManyKeys(t *testing.T) {
 		}
 		a.want(200, "PUT", "keys", "")
 		a.want(400, "PUT", "keys", `{"key":"","value":"of an unset variable"}`)
-		a.want(200, "PUT", "keys", `{"key":"","value":"a program may store this key","etag":"\"v\""}`)
+		a.want(200, "PUT", "keys", `{"key":"","value":"a program may store this key","etag":"\"v\""}{"complete":true}`)
 		if n, err := a.Clear(ctx); n != 3 || err != nil {
 			t.Errorf("Clear has deleted %d keys, with the error %v", n, err)
 		}
@@ -401,9 +401,25 @@ func TestTheCopyOfAPermanentKeyStaysPermanent(t *testing.T) {
 			t.Fatal(err)
 		}
 		a.want(200, "PUT", "keys", `{"key":"plain","value":"v"}`)
-		a.want(200, "PUT", "keys?ttl=1m", `{"key":"overridden","value":"v","etag":"\"v\""}`)
+		a.want(200, "PUT", "keys?ttl=1m", `[{"key":"overridden","value":"v","etag":"\"v\""}]`)
 		time.Sleep(2 * time.Minute)
 		a.has("listed", "v")
 		a.hasKeys("", 1)
+	})
+}
+
+func TestAListingThatWasCutShortIsNoSuccess(t *testing.T) {
+	withMapAgents(t, 1, 1, maps.Config{}, func(t *testing.T, _ *hearsaytest.Cluster, agents []*mapAgent) {
+		a := agents[0]
+		a.want(200, "PUT", "keys", linesOf("k", 3, "v"))
+		lines := slices.Collect(strings.Lines(a.want(200, "GET", "keys", "").Body.String()))
+		a.want(200, "DELETE", "keys?all", "")
+		p := problemIn(t, a.want(400, "PUT", "keys", lines[0]+lines[1]).Body)
+		if p.Reason != api.ReasonBadLine || p.Written != 2 {
+			t.Errorf("the response is %+v", p)
+		}
+		a.hasKeys("", 2)
+		a.want(200, "PUT", "keys", lines[2]+lines[3]) // as after grep
+		a.hasKeys("", 3)
 	})
 }

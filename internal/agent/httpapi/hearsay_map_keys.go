@@ -55,7 +55,7 @@ func (s *Server) mapKeyEndpoints() []endpoint {
 		{"DELETE", mapKeyPath, s.onMap(h.delete), mapWrite, ownState, "Delete a key of a map, if If-Match and If-None-Match hold", "", nil, struct{}{}},
 		{"POST", mapKeyPath, s.onMap(h.add), mapWrite, ownState, "Add a number to the decimal integer at a key of a map, or to 0; ttl applies only if this creates the key", "add ttl", nil, nil},
 		{"GET", mapKeysPath, s.onMap(h.readMany), mapRead, ownState, "The entries with a prefix, or those of each key, in order as JSON lines, of which the last says whether they are complete; with watch, their changes follow instead", "prefix after limit key watch keys-only", nil, nil},
-		{"PUT", mapKeysPath, s.onMap(h.putAll), mapWrite, ownState, "Write the entries in the body, which has the lines of a listing or a JSON array; ttl is for those without an expiry", "ttl", anyBytes, api.MapWritten{}},
+		{"PUT", mapKeysPath, s.onMap(h.putAll), mapWrite, ownState, "Write the entries in the body, which has JSON lines or an array; lines of a listing need its last line, and ttl is for those without an expiry", "ttl", anyBytes, api.MapWritten{}},
 		{"DELETE", mapKeysPath, s.onMap(h.deleteAll), mapWrite, ownState, "Delete the keys of a map that begin with a prefix, which must not be empty, or with all every key", "prefix all", nil, api.MapDeleted{}},
 		{"GET", mapBackupPath, s.onMap(h.backup), mapRead, ownState, "A backup of a map, in the format of package shard", "", nil, nil},
 		{"PUT", mapRestorePath, s.onMap(h.restore), mapWrite, ownState, "Write the keys of the backup in the body to a map", "", anyBytes, struct{}{}},

@@ -41,12 +41,18 @@ var (
 	errNoObject  = errors.New(`want an object such as {"key": "…", "value": "…"}`)
 	errNoBytes   = errors.New(`want a string or {"base64": "…"}; to store a number or other JSON, put its text in a string`)
 	errNoTime    = errors.New(`want a time in the format of RFC 3339, such as "2030-01-31T12:00:00Z"`)
+	errNoText    = errors.New("want a string or null")
 	errNoField   = errors.New("no such field; an entry has key, value and expires")
 	errEndsEarly = errors.New("the input ends too early, so it may be truncated")
+	errNoListEnd = errors.New(`the listing lacks its last line, so it may be truncated; ` +
+		`to write a part on purpose, end it with {"complete":true}, or put it in an array`)
 )
 
 // ReadLines yields the entries of a batch while it reads them, in bounded memory. The batch consists of JSON objects, or of arrays of
 // them, with any white space and in any encoding of package plaintext. The last line of a listing is skipped, unless it has an error.
+//
+// An entry with an ETag comes from a listing, and a pipe does not tell its reader that the writer has failed. So such an entry must be
+// followed by the last line of a listing, or by the end of its array.
 //
 // The Value of an entry is never nil, and is valid only until the next one is read. An error ends the sequence. It is that of the reader, [ErrNoJSON], or a [*LineError].
 func ReadLines(from io.Reader) iter.Seq2[shard.Entry[[]byte], error] {
@@ -83,6 +89,7 @@ type lineReader struct {
 
 	begin    int64 // the offset of the white space before the present entry
 	position int   // of the present entry in its array, or 0
+	isInList bool  // an entry of a listing has come, and its last line has not
 
 	value, scratch []byte // reused for each entry
 }
@@ -112,6 +119,8 @@ func (r *lineReader) next() (shard.Entry[[]byte], error) {
 		}
 		token, err := r.json.ReadToken()
 		switch kind := token.Kind(); {
+		case errors.Is(err, io.EOF) && r.isInList:
+			return shard.Entry[[]byte]{}, errNoListEnd
 		case err != nil:
 			return shard.Entry[[]byte]{}, err
 		case kind == '{':
@@ -151,6 +160,7 @@ func (r *lineReader) object() (e shard.Entry[[]byte], _ error) {
 	case f.listErr != nil:
 		return e, f.listErr
 	case f.isListEnd && !f.hasKey && !f.hasValue:
+		r.isInList = false
 		return e, nil
 	case !f.hasKey:
 		return e, errors.New("the entry has no key")
@@ -162,6 +172,9 @@ func (r *lineReader) object() (e shard.Entry[[]byte], _ error) {
 		return e, fmt.Errorf("the key is longer than %d bytes", shard.KeyMax)
 	case len(r.value) > shard.ValueMax:
 		return e, fmt.Errorf("the value is longer than %d bytes", shard.ValueMax)
+	}
+	if f.version != "" && r.position == 0 {
+		r.isInList = true
 	}
 	return shard.Entry[[]byte]{Key: f.key, Value: r.value, Found: true, Expires: f.expires, Version: f.version}, nil
 }
@@ -183,16 +196,19 @@ func (r *lineReader) field(f *lineFields) error {
 	case "expires":
 		f.expires, err = r.expiry()
 	case "etag":
-		r.scratch, err = r.text(r.scratch[:0], errNoBytes)
-		f.version = shard.Version(strings.Trim(string(r.scratch), `"`))
+		var etag string
+		etag, err = r.optionalText()
+		f.version = shard.Version(strings.Trim(etag, `"`))
 	case "concurrent", "count", "reason":
 		err = r.json.SkipValue()
 	case "complete", "next":
 		f.isListEnd = true
 		err = r.json.SkipValue()
 	case "error":
-		r.scratch, err = r.text(r.scratch[:0], errNoBytes)
-		f.listErr = fmt.Errorf("the listing is incomplete: %.300q", r.scratch)
+		var cause string
+		if cause, err = r.optionalText(); cause != "" {
+			f.listErr = fmt.Errorf("the listing is incomplete: %.300q", cause)
+		}
 	default:
 		err = errNoField
 	}
@@ -212,6 +228,15 @@ func (r *lineReader) text(to []byte, errKind error) ([]byte, error) {
 		return to, errKind
 	}
 	return jsontext.AppendUnquote(to, quoted)
+}
+
+// optionalText reads a string, or null for none, which is what jq prints for a missing field.
+func (r *lineReader) optionalText() (_ string, err error) {
+	if r.json.PeekKind() == 'n' {
+		return "", r.json.SkipValue()
+	}
+	r.scratch, err = r.text(r.scratch[:0], errNoText)
+	return string(r.scratch), err
 }
 
 // bytes appends the content of the next value, which has the form of an [api.Bytes].
@@ -257,6 +282,8 @@ func (r *lineReader) explain(err error) error {
 	switch {
 	case errors.Is(err, plaintext.ErrEncoding):
 		err = plaintext.ErrEncoding
+	case errors.Is(err, errNoListEnd): // the line that is missing
+		return &LineError{Line: r.lines.Next(r.begin) + 1, Err: err}
 	case errors.Is(err, errLongLine):
 		err = errLongLine
 	case r.sourceErr != nil && errors.Is(err, r.sourceErr):

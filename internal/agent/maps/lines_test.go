@@ -18,6 +18,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
+const listEnd = `{"complete":true}` + "\n"
+
 // readAll describes the entries of a batch, and returns the error that has ended it.
 func readAll(from io.Reader) (string, error) {
 	var all []string
@@ -54,7 +56,7 @@ func TestABatchReadsTheSameHoweverItWasSaved(t *testing.T) {
 		"two arrays":      "[" + a + "]\n[]\n[" + b + "]\n",
 		"pretty-printed":  pretty.String(),
 		"two pages":       a + `{"complete":false,"count":1,"next":"a"}` + b + `{"complete":true,"count":1}`,
-		"other spellings": `{"value":{"base64":"w6kK"},"expires":null,"k\u0065y":"a","etag":"\"x\"","concurrent":2}` + strings.Replace(b, "T12:00:00Z", " 14:00:00.0+02:00", 1),
+		"other spellings": `{"value":{"base64":"w6kK"},"expires":null,"k\u0065y":"a","etag":null,"concurrent":2}` + strings.Replace(b, "T12:00:00Z", " 14:00:00.0+02:00", 1),
 	} {
 		for _, from := range []io.Reader{strings.NewReader(text), iotest.OneByteReader(strings.NewReader(text))} {
 			if got, err := readAll(from); got != "a=é\n b=@12:00" || err != nil {
@@ -83,6 +85,7 @@ func TestABadLineHasItsNumberAndItsCause(t *testing.T) {
 		`{"key":"b","value":{"base64":"?"}}`:                "illegal base64",
 		`{"key":"b","value":"2","value":"3"}`:               "duplicate",
 		`{"key":"b","value":"\ud800"}`:                      "surrogate",
+		`{"key":"b","value":"2","etag":7}`:                  `"etag": want a string or null`,
 		`{"key":"b","value":"2","ttl":"1h"}`:                `"ttl": no such field`,
 		`{"key":"b","flags":0,"value":"Mg=="}`:              `"flags": no such field`,
 		`{"key":"b","value":"2","expires":"2030-01-01"}`:    "RFC 3339",
@@ -108,6 +111,26 @@ func TestABadLineHasItsNumberAndItsCause(t *testing.T) {
 		good + "\n" + good[:9]:    "line 2: the input ends too early",
 	} {
 		if got, err := readAll(strings.NewReader(text)); got != "a=1" || !strings.HasPrefix(fmt.Sprint(err), want) {
+			t.Errorf("%q: %q with the error %v, want %q", text, got, err, want)
+		}
+	}
+}
+
+func TestTheLinesOfAListingNeedItsLastLine(t *testing.T) {
+	const listed, plain = `{"key":"a","value":"1","etag":"\"x\""}` + "\n", `{"key":"a","value":"1"}` + "\n"
+	for text, want := range map[string]string{
+		listed + listed + listEnd:                         "<nil>",
+		listed + listEnd + plain:                          "<nil>",
+		listed + listed + `{"complete":false,"next":"a"}`: "<nil>",
+		"[" + listed + "," + listed + "]":                 "<nil>",
+		plain + plain:                                     "<nil>",
+
+		listed + listed:             "line 3: the listing lacks its last line",
+		listed + plain:              "line 3: the listing lacks its last line",
+		listed + listEnd + listed:   "line 4: the listing lacks its last line",
+		"[" + listed + "," + listed: "line 2 (entry 3 of the array): the input ends too early",
+	} {
+		if got, err := readAll(strings.NewReader(text)); got != "a=1 a=1" || !strings.HasPrefix(fmt.Sprint(err), want) {
 			t.Errorf("%q: %q with the error %v, want %q", text, got, err, want)
 		}
 	}
@@ -144,7 +167,7 @@ func FuzzALineIsTheJSONOfItsEntryAndReadsBack(f *testing.F) {
 			t.Errorf("the line is %.200q, with the error %v", line, err)
 		}
 		count := 0
-		for read, err := range ReadLines(bytes.NewReader(bytes.Repeat(line, 2))) {
+		for read, err := range ReadLines(bytes.NewReader(append(bytes.Repeat(line, 2), listEnd...))) {
 			count++
 			if err != nil || !reflect.DeepEqual(read, e) {
 				t.Errorf("%.200q reads back with the error %v", line, err)
@@ -165,7 +188,7 @@ func BenchmarkLines(b *testing.B) {
 		}
 	})
 	b.Run("read 1000", func(b *testing.B) {
-		lines := bytes.Repeat(line, 1000)
+		lines := append(bytes.Repeat(line, 1000), listEnd...)
 		for b.Loop() {
 			for _, err := range ReadLines(bytes.NewReader(lines)) {
 				if err != nil {
