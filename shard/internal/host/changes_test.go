@@ -12,6 +12,7 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/call"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
+	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
 func TestChangeReachesExactlyTheSubscriptionsOfItsPrefixes(t *testing.T) {
@@ -97,4 +98,13 @@ func TestOnlyTheWatchOfOwnKeysWorksBesideAnOlderOwner(t *testing.T) {
 			})
 		}
 	})
+}
+
+func TestSubscriptionOfAnotherPrefixCostsAWriteNoAllocation(t *testing.T) {
+	s := &shard{host: new(Host), server: new(server)}
+	s.host.subscriptions.add(1, "other", 1)
+	item := replica.ItemOf("some key", "")
+	if n := testing.AllocsPerRun(100, func() { s.Proposed(item) }); n > 0 {
+		t.Errorf("a change takes %v allocations", n)
+	}
 }

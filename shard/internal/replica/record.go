@@ -180,8 +180,8 @@ func (it Item) Split() (string, Record) {
 
 // Key returns the key.
 func (it Item) Key() string {
-	in := field.Reader[string]{Rest: string(it)}
-	return in.Text()
+	key, _ := it.Split() // a reader of its own would move to the heap where this is inlined in another package
+	return key
 }
 
 // Record returns the record.
