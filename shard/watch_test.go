@@ -583,7 +583,7 @@ func TestNewWatcherWakesNoOther(t *testing.T) {
 
 func TestAWatchDelaysNoChangeThatComesAlone(t *testing.T) {
 	withFleet(t, 1, shard.Options[string]{}, func(t *testing.T, f *fleet) {
-		began, left := time.Now(), 20
+		began, left := time.Now(), 200
 		for _, err := range f.at(0).WatchAll(t.Context(), "") {
 			if err != nil {
 				t.Fatal(err)
@@ -595,7 +595,21 @@ func TestAWatchDelaysNoChangeThatComesAlone(t *testing.T) {
 			f.put(0, fmt.Sprint(left), "v")
 		}
 		if took := time.Since(began); took >= 20*time.Millisecond {
-			t.Errorf("20 changes, each after the one before, take %v", took)
+			t.Errorf("200 changes, each after the one before, take %v", took)
+		}
+	})
+}
+
+func TestWatchOfAHotKeyPollsAtABoundedRate(t *testing.T) {
+	withFleet(t, 1, shard.Options[string]{}, func(t *testing.T, f *fleet) {
+		r := track(t, f.at(0).WatchAll, "")
+		r.expect("current")
+		for i := range 10_000 { // in one second
+			f.put(0, "hot", fmt.Sprint(i))
+			time.Sleep(100 * time.Microsecond)
+		}
+		if changes := r.expectAll(f.at(0), ""); len(changes) < 100 || len(changes) > 600 {
+			t.Errorf("the watch has brought %d changes, each with a poll of its own", len(changes))
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,9 +17,16 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
 )
 
-// pollPause is how long a stream waits after a poll has brought changes of several shards. Frequent changes then share a poll, which costs
-// far more than one change in it. Changes that come one by one are not delayed.
-const pollPause = 5 * time.Millisecond
+// A poll costs far more than one change in it, so frequent changes should share one.
+const (
+	// pollPause is how long a stream waits after a poll has brought changes of several shards.
+	pollPause = 5 * time.Millisecond
+	// Changes that come one by one are not delayed, unless they keep coming for hot keys. After pollBurst polls for those in a row, a
+	// stream makes one in each pollInterval, which takes a few percent of a CPU.
+	pollBurst, pollInterval = 50, 2 * time.Millisecond
+	// A key is hot if it changes again within hotChanges changes of its mirror.
+	hotChanges = 32
+)
 
 var errNoAnswer = errors.New("the owner does not answer")
 
@@ -36,6 +44,8 @@ type stream struct {
 	current  uint64            // the last reader that had come when a round of polls began that is now complete
 	isIdle   bool              // a poll waits at the owner, and has not been hastened
 	err      error             // of the last read, until a listing succeeds
+	paged    time.Duration     // when it has last got a page of a listing, by [counts.now]
+	hotUntil time.Duration     // when its polls for hot keys would have ended, at one in each pollInterval; this needs no lock
 }
 
 // canReach reports whether a run is this member as a holder, or a reachable peer.
@@ -147,10 +157,21 @@ func (s *stream) subscribe(id uint64) error {
 			return err
 		}
 		hasMore = digest.HasMore
-		if len(digest.Shards) > 1 && !hasMore {
-			sleep.For(s.ctx, pollPause)
+		if wait := s.pauseAfter(digest); wait > 0 {
+			sleep.For(s.ctx, wait)
 		}
 	}
+}
+
+// pauseAfter returns how long the next poll must wait, after a digest has been applied.
+func (s *stream) pauseAfter(digest message.Digest) time.Duration {
+	switch {
+	case digest.HasMore:
+		return 0
+	case len(digest.Shards) > 1:
+		return pollPause
+	}
+	return s.hotUntil - s.caller.now() - pollBurst*pollInterval
 }
 
 // choose gives up the shards that the owner no longer has. It takes those that it serves and that have no stream, and returns them.
@@ -233,6 +254,10 @@ func (s *stream) apply(digest message.Digest, wanted uint64) error {
 	}
 	s.trim()
 	last := s.list.last
+	isUnpaused := len(digest.Shards) == 1 && !digest.HasMore
+	if isUnpaused && slices.ContainsFunc(changes, func(c change) bool { return s.isHot(c.shard, c.Key) }) {
+		s.hotUntil = max(s.hotUntil, s.caller.now()) + pollInterval
+	}
 	for _, c := range changes {
 		switch {
 		case s.sources[c.shard].stream != s:
@@ -251,6 +276,12 @@ func (s *stream) apply(digest message.Digest, wanted uint64) error {
 		pace.Wake(s.due)
 	}
 	return nil
+}
+
+// isHot reports whether a key is among the last that have changed. It needs mu.
+func (s *stream) isHot(shard int, key string) bool {
+	k := s.list.byShard[shard][key]
+	return k != nil && s.list.last-k.changed < hotChanges
 }
 
 // valueOf returns the value for a key's record, in memory of its own but for the key. It may run Merge, so the caller holds no lock.
