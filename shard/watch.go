@@ -13,8 +13,8 @@ import (
 // [Map.Get] would see. A reader that is slower than the writers skips to the latest entry, and always reaches that. The watch goes on by itself when
 // the key's owner changes. All watchers of a key at one member share one call at the owner.
 //
-// If the key is unavailable or its value does not decode, Watch yields that error once, and goes on unless the loop ends. It ends without
-// an error when ctx does, and with [ErrClosed] when the map closes.
+// If the key is unavailable, has been without an owner for 8 s, or has a value that does not decode, Watch yields that error once, and goes
+// on unless the loop ends. It ends without an error when ctx does, and with [ErrClosed] when the map closes.
 func (m *Map[V]) Watch(ctx context.Context, key string) iter.Seq2[Entry[V], error] {
 	return func(yield func(Entry[V], error) bool) {
 		m.calls.Watch(ctx, key, func(encoded message.Entry, err error) bool {
@@ -75,9 +75,9 @@ type Change[V any] struct {
 // member may take an eighth of its [Options.MaxBytes] together. A watch that needs more ends with [ErrFull].
 //
 // While keys are unavailable, WatchAll yields an error that wraps [ErrUnavailable] once, reports none of them as removed, and goes on with
-// the others. Current waits for all of them. An entry whose value does not decode is Written with an error that wraps [typed.ErrDecode], and the
-// watch goes on. It ends without an error when ctx does, with [ErrClosed] when the map closes, and with [hearsay.ErrTooOld] if an owner
-// runs release 0.12.
+// the others. It does so too when they have been without an owner for 8 s. Current waits for all of them. An entry whose value does not
+// decode is Written with an error that wraps [typed.ErrDecode], and the watch goes on. It ends without an error when ctx does, with
+// [ErrClosed] when the map closes, and with [hearsay.ErrTooOld] if an owner runs release 0.12.
 func (m *Map[V]) WatchAll(ctx context.Context, prefix string) iter.Seq2[Change[V], error] {
 	return m.watchAll(ctx, call.Scope{Prefix: prefix})
 }

@@ -264,7 +264,7 @@ func (c *Caller) retry(ctx context.Context, q *message.Request, fallback fallbac
 		case ctx.Err() != nil:
 			err = ctx.Err()
 		case waited >= message.CallTimeout:
-			err = fmt.Errorf("%w: no answer for %v", ErrUnavailable, message.CallTimeout)
+			err = errNoAnswerFor(message.CallTimeout)
 		case fallback == bypassCache && c.cannotAnswer(q, began.Sub(c.origin)+waited):
 			return message.Response{}, false, errCannotAnswer
 		}
@@ -300,6 +300,9 @@ func (c *Caller) retry(ctx context.Context, q *message.Request, fallback fallbac
 				r.Status = message.Conflict
 			}
 			return r, uncertain, errorOf(&r)
+		}
+		if q.Op == message.Watch { // its retry might wait for a change, or for an owner, and the feed must know which
+			return r, false, errNoAnswer
 		}
 		uncertain = uncertain || (r.Status == message.Interrupted && q.Op.Writes())
 		if fallback == bypassCache {

@@ -124,9 +124,14 @@ func (m *mirror) notifyAll() {
 }
 
 // supervise reviews the mirror until it ends. No event announces a new view, so it looks for one while any shard is not followed. The
-// stream of a shard that is followed hears from the owner when that changes.
+// stream of a shard that is followed hears from the owner when that changes. A mirror of own keys also looks each second, since it hears
+// nothing of a shard that this member should own and cannot claim.
 func (m *mirror) supervise() {
 	var pause pace.Backoff
+	var ticks <-chan time.Time
+	if m.IsOwn {
+		ticks = time.Tick(time.Second)
+	}
 	for m.ctx.Err() == nil {
 		view, isReady := m.caller.Roster.View(), m.caller.Node.Ready() == nil
 		m.mu.Lock()
@@ -139,6 +144,7 @@ func (m *mirror) supervise() {
 		pause = 0
 		select {
 		case <-m.due:
+		case <-ticks:
 		case <-m.ctx.Done():
 		}
 	}
@@ -226,25 +232,27 @@ func (m *mirror) streamTo(view *roster.View, owner uint64) *stream {
 	return m.streams[owner]
 }
 
-// whyUnavailable returns the error that a call would get for a shard that is not followed, or nil if it would still wait. s is the
+// whyUnavailable returns the error for a shard that is not followed, or nil if that may just be changing its owner. s is the
 // stream to the shard's owner, or nil.
 func (m *mirror) whyUnavailable(view *roster.View, isReady bool, shard int, s *stream) error {
 	src := m.sources[shard]
-	waited := m.caller.now() - src.lost
+	now := m.caller.now()
+	waited := now - src.lost
+	// A long listing is no outage, nor is the wait for it, but one that keeps beginning again is.
+	isListing := s != nil && now-s.paged < outagePatience && (src.stream != nil || waited < message.CallTimeout)
+	patience := patienceOfWatch(view, shard, m.current > 0)
 	isUnheld := m.caller.Holder == nil && !view.Any(place.Between(place.Greeting, place.Leaving))
 	switch {
 	case s != nil && s.services[shard] == message.Withheld:
 		return errorOf(&message.Response{Status: message.Incomplete, Value: s.awaits})
 	case isUnheld && isReady && waited >= holderPatience:
 		return errNoHolder
-	case waited < message.CallTimeout:
+	case waited < patience, isListing:
 		return nil
 	case s != nil && s.err != nil:
 		return fmt.Errorf("%w: %w", ErrUnavailable, s.err)
-	case src.stream != nil: // a long listing is under way
-		return nil
 	}
-	return fmt.Errorf("%w: no answer for %v", ErrUnavailable, message.CallTimeout)
+	return errNoAnswerFor(patience)
 }
 
 func (m *mirror) noteOutage(err error) {

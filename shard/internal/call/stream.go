@@ -306,6 +306,9 @@ func (s *stream) askForPage(ctx context.Context, q *message.Request, shards []in
 	for attempt := 1; ; attempt++ {
 		r, err := s.caller.ask(ctx, s.owner, q)
 		if err == nil {
+			s.mu.Lock()
+			s.paged = s.caller.now()
+			s.mu.Unlock()
 			return r, s.caller.seeAll(shards, r.Dots)
 		}
 		if r.Status != message.Moved || attempt == pageAttempts {

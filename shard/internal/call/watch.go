@@ -3,12 +3,25 @@ package call
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/hearsay-gossip/hearsay/internal/base/sleep"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
 	"github.com/hearsay-gossip/hearsay/shard/internal/roster"
 )
+
+// outagePatience is how long a watch may be without an owner before it tells its reader. On a LAN, the failure of a single host is known
+// by then, even if that is silent. A call waits far longer, but its caller knows that it has no answer yet.
+const outagePatience = 8 * time.Second
+
+// patienceOfWatch returns how long a watch waits for the owner of a shard. One that has not begun waits like a call for a map that is starting.
+func patienceOfWatch(view *roster.View, shard int, hasBegun bool) time.Duration {
+	if !hasBegun && view.Owner(shard) == 0 {
+		return message.CallTimeout
+	}
+	return outagePatience
+}
 
 // feed follows one key for all watchers at this member. It keeps one call waiting at the owner, which answers when the key has
 // another version. The shard's mu guards it.
@@ -20,7 +33,8 @@ type feed struct {
 
 	// A new watcher must begin with the present entry, so it waits for a read that has begun after it came.
 	begun, ended uint64             // the numbers of the last reads
-	isWanted     bool               // a watcher waits for another read
+	isWanted     bool               // a watcher waits for another read, or the last call has lost its owner
+	isOverdue    bool               // the present read has taken too long, and err says so, even to new watchers
 	interrupt    context.CancelFunc // ends the call that waits at the owner; nil during other reads
 
 	entry message.Entry
@@ -41,17 +55,20 @@ func (c *Caller) Watch(ctx context.Context, key string, yield func(message.Entry
 		tag         string
 		has, failed bool
 	}
+	hasRead := false // a read has ended that has begun after this watcher came
 	for {
 		var entry message.Entry
 		var err error
 		signal := &f.changed
-		if !last.has {
+		if !hasRead {
 			signal = &f.read
 		}
 		hasNews := signal.Await(ctx, c.ctx.Done(), func() bool {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			isNews := f.ended >= first && (!last.has || f.entry.Tag != last.tag || (f.err != nil) != last.failed)
+			hasRead = f.ended >= first
+			hasChanged := !last.has || f.entry.Tag != last.tag || (f.err != nil) != last.failed
+			isNews := hasChanged && (hasRead || f.isOverdue)
 			if isNews {
 				entry, err = f.entry, f.err
 				last.tag, last.has, last.failed = f.entry.Tag, true, err != nil
@@ -109,13 +126,19 @@ func (c *Caller) follow(ctx context.Context, s *shard, key string, f *feed) {
 		}
 		f.isWanted = false
 		f.begun++
+		number := f.begun
 		s.mu.Unlock()
 
+		if q.Op == message.Get {
+			go c.reportOverdue(read, q.Shard, key, f, number)
+		}
 		entry, err := c.read(read, q)
 		s.mu.Lock()
-		f.interrupt = nil
+		f.interrupt, f.isOverdue = nil, false
 		hasChanged := false
-		if read.Err() == nil {
+		if errors.Is(err, errNoAnswer) {
+			f.isWanted, err = true, nil
+		} else if read.Err() == nil {
 			hasChanged = entry.Tag != f.entry.Tag || (err != nil) != (f.err != nil)
 			entry.Key = key
 			f.entry, f.err, f.ended = entry, err, f.begun
@@ -129,5 +152,24 @@ func (c *Caller) follow(ctx context.Context, s *shard, key string, f *feed) {
 			sleep.For(read, pace.PauseMax)
 		}
 		interrupt()
+	}
+}
+
+// reportOverdue gives a feed an error if its read of some number takes too long. The read goes on, and ctx ends with it.
+func (c *Caller) reportOverdue(ctx context.Context, shard int, key string, f *feed, number uint64) {
+	s := &c.shards[shard]
+	for waited := outagePatience; ctx.Err() == nil; waited += outagePatience {
+		sleep.For(ctx, outagePatience)
+		s.mu.Lock()
+		isOverdue := ctx.Err() == nil && f.ended < number && waited >= patienceOfWatch(c.Roster.View(), shard, f.ended > 0)
+		if isOverdue {
+			f.entry, f.err, f.isOverdue = message.Entry{Key: key}, errNoAnswerFor(waited), true
+		}
+		s.mu.Unlock()
+		if isOverdue {
+			f.read.Notify()
+			f.changed.Notify()
+			return
+		}
 	}
 }
