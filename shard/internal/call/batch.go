@@ -62,13 +62,15 @@ func (c *Caller) attemptAll(ctx context.Context, op message.Op, calls []message.
 	return b
 }
 
-// pack divides calls among their owners. It leaves out those that have no owner which takes batches, and those that bypass the cache.
+// pack divides calls among their owners. It leaves out those that have no owner which takes batches, those that bypass the cache,
+// and those that wait for a deferred deletion.
 func (c *Caller) pack(calls []message.Request, fallback fallback) (parcels []*parcel) {
 	view, now := c.Roster.View(), c.now()
 	open := map[uint64]*parcel{}
 	for i := range calls {
 		q := &calls[i]
-		if len(q.Key) > message.KeyMax || (fallback == bypassCache && c.cannotAnswer(q, now)) {
+		bypasses := fallback == bypassCache && c.cannotAnswer(q, now)
+		if len(q.Key) > message.KeyMax || bypasses || c.deferred.holdsBack(q) {
 			continue
 		}
 		owner := view.Owner(q.Shard)

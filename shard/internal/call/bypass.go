@@ -50,6 +50,9 @@ func (c *Caller) cannotAnswer(get *message.Request, now time.Duration) bool {
 	if !view.IsCache {
 		return false
 	}
+	if c.deferred.holdsBack(get) {
+		return true
+	}
 	run, since := view.Owner(get.Shard), now-ownerPatience
 	if run == 0 {
 		return since >= 0 // a map that has just been opened is about to find its owners
@@ -98,9 +101,6 @@ func (c *Caller) probe(q *message.Request, since time.Duration) (isOver bool) {
 		owner.Expect(since)
 	}
 	r, _ := c.attempt(c.ctx, owner, q, message.CallTimeout, true)
-	if r.Status == message.OK && owner != nil && owner.HasRefused() {
-		owner.IgnoreRefusals()
-	}
 	return isFinal(&r)
 }
 

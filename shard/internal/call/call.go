@@ -58,9 +58,10 @@ type Caller struct {
 	shards []shard
 	spare  sync.Pool // of *pending
 
-	mirrors mirrors
-	loader  loader
-	near    *nearCache // nil without a NearTTL
+	mirrors  mirrors
+	loader   loader
+	deferred deferredDeletions
+	near     *nearCache // nil without a NearTTL
 
 	abandoned link.Abandoned // at this member; see [Caller.abandonedAt]
 
@@ -68,7 +69,7 @@ type Caller struct {
 	isEnding atomic.Bool  // no further write begins
 	idle     pace.Signal  // that writing has fallen to 0 since
 
-	lending    context.Context // ends when the loads for other owners are to be given back
+	lending    context.Context // ends when the loads for other owners are to be given back, and the deferred deletions given up
 	endLending context.CancelFunc
 }
 
@@ -136,8 +137,10 @@ func (c *Caller) Put(ctx context.Context, key string, value []byte, expiry messa
 func (c *Caller) Delete(ctx context.Context, key string) (err error) {
 	q := new(c.request(message.Delete, key))
 	defer c.count(deleteCall, q.Shard, c.now(), &err)
-	_, err = c.do(ctx, q)
-	return err
+	return c.invalidate(ctx, target{key: key}, func(ctx context.Context) error {
+		_, err := c.do(ctx, q)
+		return err
+	})
 }
 
 // Run has the owner of a key run an operation, and returns its result. ran is false if the owner lacks the operation, and no other has run it.
@@ -377,6 +380,9 @@ func newPending() *pending {
 		if p.owner != nil && r.Status != message.Interrupted {
 			p.owner.NoteResponse()
 		}
+		if p.owner != nil && r.Status == message.OK && p.owner.HasRefused() {
+			p.owner.IgnoreRefusals()
+		}
 		if r.Awaits && p.holder != nil {
 			p.holder.Await(p.shard, p.term, r, finish)
 		} else {
@@ -389,7 +395,7 @@ func newPending() *pending {
 // attempt makes one attempt at a call. owner is nil if the owner is this member, or if there is none. If the time runs out
 // first, it also returns the attempt, which may still get its response.
 func (c *Caller) attempt(ctx context.Context, owner *roster.Peer, q *message.Request, timeout time.Duration, isRetry bool) (message.Response, *pending) {
-	if q.Op.Writes() && c.mustHoldBack(owner, q) {
+	if c.deferred.holdsBack(q) || (q.Op.Writes() && c.mustHoldBack(owner, q)) {
 		return message.Response{Status: message.Moved}, nil
 	}
 	p, _ := c.spare.Get().(*pending)

@@ -185,7 +185,15 @@ func (c *Caller) writeBatch(ctx context.Context, calls []message.Request) (done 
 func wasInterrupted(r message.Response) bool { return r.Status == message.Interrupted }
 
 // DeleteAll removes the keys that have a prefix, and returns their number.
-func (c *Caller) DeleteAll(ctx context.Context, prefix string) (int, error) {
+func (c *Caller) DeleteAll(ctx context.Context, prefix string) (n int, _ error) {
+	err := c.invalidate(ctx, target{key: prefix, isPrefix: true}, func(ctx context.Context) (err error) {
+		n, err = c.deleteAll(ctx, prefix)
+		return err
+	})
+	return n, err
+}
+
+func (c *Caller) deleteAll(ctx context.Context, prefix string) (int, error) {
 	defer c.near.dropAll(prefix) // the owners may have evicted some of those keys
 	wasOutnumbered := c.Roster.View().IsOutnumbered
 	w := c.NewWriter(ctx)
