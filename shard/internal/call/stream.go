@@ -304,6 +304,10 @@ func (s *stream) askForPage(ctx context.Context, q *message.Request, shards []in
 	address(q, shards)
 	var pause pace.Backoff
 	for attempt := 1; ; attempt++ {
+		// Like any read, the request names the terms that this member knows, so an owner that was cut off first claims its shards again.
+		if !s.caller.aim(s.caller.Roster.View(), q) {
+			return message.Response{}, errRegroup
+		}
 		r, err := s.caller.ask(ctx, s.owner, q)
 		if err == nil {
 			s.mu.Lock()
