@@ -20,7 +20,7 @@ const (
 	// nearShare is the part of the map's memory that the copies may take.
 	nearShare = 16
 	// nearOverhead is about the memory of a copy without its key and value.
-	nearOverhead = 320
+	nearOverhead = 336
 	// nearStripes is how many counters of writes there are. With fewer, the writes of other keys would keep more reads from making copies.
 	nearStripes = 1024
 	// touchInterval is how often owners hear which copies have been read.
@@ -38,15 +38,17 @@ type nearCache struct {
 	used   atomic.Pointer[nearUse]    // the top of a stack of the copies that have been read since the owners last heard
 	writes [nearStripes]atomic.Uint64 // that have ended, by the hash of the key; changed only under mu
 
-	mu    sync.Mutex
-	order list.List // of *nearCopy, the oldest first
-	bytes int64
+	mu     sync.Mutex
+	order  list.List // of *nearCopy, the oldest first
+	sorted nearTree
+	bytes  int64
 }
 
 type nearCopy struct {
 	entry        message.Entry
 	began, until time.Duration
 	place        *list.Element
+	left, right  *nearCopy // in the tree
 	use          *nearUse
 }
 
@@ -62,7 +64,7 @@ func (c *nearCopy) size() int64 {
 }
 
 func newNearCache(ttl time.Duration, room func() int64) *nearCache {
-	return &nearCache{ttl: ttl, room: room, seed: maphash.MakeSeed()}
+	return &nearCache{ttl: ttl, room: room, seed: maphash.MakeSeed(), sorted: nearTree{seed: maphash.MakeSeed()}}
 }
 
 func (n *nearCache) copyOf(key string) *nearCopy {
@@ -133,6 +135,7 @@ func (n *nearCache) keep(read nearRead, e message.Entry, now time.Duration) {
 		n.unlist(old)
 	}
 	c.place = n.order.PushBack(c)
+	n.sorted.insert(c)
 	n.bytes += c.size()
 	n.byKey.Store(c.entry.Key, c)
 	n.trim(limit, now)
@@ -152,6 +155,7 @@ func (n *nearCache) trim(limit int64, now time.Duration) {
 
 func (n *nearCache) unlist(c *nearCopy) {
 	n.order.Remove(c.place)
+	n.sorted.remove(c)
 	n.bytes -= c.size()
 }
 
@@ -183,12 +187,8 @@ func (n *nearCache) dropAll(prefix string) {
 	for i := range n.writes {
 		n.writes[i].Add(1)
 	}
-	for place := n.order.Front(); place != nil; {
-		c, _ := place.Value.(*nearCopy)
-		place = place.Next()
-		if strings.HasPrefix(c.entry.Key, prefix) {
-			n.remove(c)
-		}
+	for c := n.sorted.from(prefix); c != nil && strings.HasPrefix(c.entry.Key, prefix); c = n.sorted.from(prefix) {
+		n.remove(c)
 	}
 }
 

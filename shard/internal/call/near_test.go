@@ -1,6 +1,10 @@
 package call
 
 import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -32,5 +36,51 @@ func TestReviewReportsEachUsedCopyOnceAndFreesExpiredOnes(t *testing.T) {
 	}
 	if used := n.review(time.Second); len(used) > 0 || n.bytes != 0 || n.copyOf("unused") != nil {
 		t.Errorf("got %q, and %d bytes are left", used, n.bytes)
+	}
+}
+
+func TestDropAllRemovesExactlyTheCopiesWithItsPrefix(t *testing.T) {
+	n := newNearCache(time.Hour, func() int64 { return 1 << 30 })
+	random, want := rand.New(rand.NewPCG(1, 2)), map[string]bool{}
+	const keys = 300
+	for range 3000 {
+		key := fmt.Sprint(random.IntN(keys))
+		switch random.IntN(10) {
+		case 0:
+			prefix := key[:len(key)-random.IntN(2)]
+			n.dropAll(prefix)
+			maps.DeleteFunc(want, func(key string, _ bool) bool { return strings.HasPrefix(key, prefix) })
+		case 1:
+			n.drop(key)
+			delete(want, key)
+		default:
+			n.keep(n.beginRead(key, 0), message.Entry{Key: key, Found: true}, 0)
+			want[key] = true
+		}
+		if isKept := n.get(key, 0) != nil; isKept != want[key] || n.order.Len() != len(want) {
+			t.Fatalf("%s is kept: %t; there are %d copies, want %d", key, isKept, n.order.Len(), len(want))
+		}
+	}
+	if n.dropAll(""); n.bytes != 0 || n.sorted.root != nil {
+		t.Errorf("%d bytes are left", n.bytes)
+	}
+}
+
+func depthOf(c *nearCopy) int {
+	if c == nil {
+		return 0
+	}
+	return 1 + max(depthOf(c.left), depthOf(c.right))
+}
+
+func TestDropAllFindsItsCopiesInFewSteps(t *testing.T) {
+	n := newNearCache(time.Hour, func() int64 { return 1 << 30 })
+	for k := range 10_000 { // in order, which makes a plain search tree a list
+		key := fmt.Sprintf("%04d", k)
+		n.keep(n.beginRead(key, 0), message.Entry{Key: key, Found: true}, 0)
+	}
+	n.dropAll("123")
+	if depth := depthOf(n.sorted.root); depth > 80 || n.order.Len() != 9990 { // the usual depth is about 30
+		t.Errorf("%d copies are left, and a search takes up to %d steps", n.order.Len(), depth)
 	}
 }
