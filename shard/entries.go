@@ -48,8 +48,11 @@ func (m *Map[V]) All(ctx context.Context, prefix string) iter.Seq2[Entry[V], err
 // After is [Map.All] from the first key that sorts after a given one, which need neither exist nor have the prefix. To continue a listing,
 // at any member and at any later time, pass the last key that it has yielded.
 func (m *Map[V]) After(ctx context.Context, prefix, key string) iter.Seq2[Entry[V], error] {
-	return m.list(ctx, prefix, key[:min(len(key), KeyMax)]+"\x00")
+	return m.list(ctx, prefix, successorOf(key))
 }
+
+// successorOf returns where a listing begins that continues behind a key.
+func successorOf(key string) string { return key[:min(len(key), KeyMax)] + "\x00" }
 
 // list yields the entries whose keys have a prefix, and are not before a key.
 func (m *Map[V]) list(ctx context.Context, prefix, from string) iter.Seq2[Entry[V], error] {

@@ -45,6 +45,34 @@ func (inside) Entries(ctx context.Context, m *Map[[]byte], keys []string) ([]Ent
 	return allBytesOf(all), m.describe("get", err)
 }
 
+// AllBare is [Map.All] for entries without their values, which the owners do not send.
+func (inside) AllBare(ctx context.Context, m *Map[[]byte], prefix string) iter.Seq2[Entry[[]byte], error] {
+	return listBare(ctx, m, prefix, "")
+}
+
+// AfterBare is the same for [Map.After].
+func (inside) AfterBare(ctx context.Context, m *Map[[]byte], prefix, key string) iter.Seq2[Entry[[]byte], error] {
+	return listBare(ctx, m, prefix, successorOf(key))
+}
+
+func listBare(ctx context.Context, m *Map[[]byte], prefix, from string) iter.Seq2[Entry[[]byte], error] {
+	return func(yield func(Entry[[]byte], error) bool) {
+		err := m.calls.ListBare(ctx, prefix, from, func(e message.Entry) bool { return yield(entryOf[[]byte](e, nil), nil) })
+		if err != nil {
+			yield(Entry[[]byte]{}, m.describe("list", err))
+		}
+	}
+}
+
+// WatchBare is [Map.WatchAll] for entries without their values. The owners still send those of later changes.
+func (inside) WatchBare(ctx context.Context, m *Map[[]byte], prefix string) iter.Seq2[Change[[]byte], error] {
+	return func(yield func(Change[[]byte], error) bool) {
+		m.calls.WatchBare(ctx, call.Scope{Prefix: prefix}, func(kind call.ChangeKind, e message.Entry, err error) bool {
+			return yield(Change[[]byte]{Kind: ChangeKind(kind), Entry: entryOf[[]byte](e, nil)}, m.describe("watch", err))
+		})
+	}
+}
+
 // Put is [Map.Put], and returns the new version.
 func (inside) Put(ctx context.Context, m *Map[[]byte], key string, value []byte) (Version, error) {
 	dot, err := m.put(ctx, key, value)

@@ -60,10 +60,14 @@ func (h *hearsayMapKeys) list(w http.ResponseWriter, r *http.Request, m maps.Map
 		return checkShards(r, m)
 	}
 	return writeListing(stream, r, limit, keysOnly, func(ctx context.Context) mapEntries {
-		if q.Has("after") {
-			return m.After(ctx, q.Get("prefix"), q.Get("after"))
+		all, after := m.All, m.After
+		if keysOnly {
+			all, after = m.AllBare, m.AfterBare
 		}
-		return m.All(ctx, q.Get("prefix"))
+		if q.Has("after") {
+			return after(ctx, q.Get("prefix"), q.Get("after"))
+		}
+		return all(ctx, q.Get("prefix"))
 	})
 }
 

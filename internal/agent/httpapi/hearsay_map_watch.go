@@ -59,7 +59,11 @@ func (h *hearsayMapKeys) watch(w http.ResponseWriter, r *http.Request, m maps.Ma
 // queueChanges adds the lines of a watch to a queue until ctx ends, or until it returns the error that has ended the watch.
 // It calls listed when the present entries are complete or unavailable.
 func queueChanges(ctx context.Context, queue lineQueue, m maps.Map, prefix string, keysOnly bool, listed func()) error {
-	for change, err := range m.WatchAll(ctx, prefix) {
+	watch := m.WatchAll
+	if keysOnly {
+		watch = m.WatchBare
+	}
+	for change, err := range watch(ctx, prefix) {
 		isOutage := errors.Is(err, shard.ErrUnavailable) || errors.Is(err, typed.ErrDecode)
 		if err != nil && !isOutage {
 			return err

@@ -38,6 +38,21 @@ func (m Map) ReadAll(ctx context.Context, keys []string) iter.Seq2[shard.Entry[[
 	}
 }
 
+// AllBare is [shard.Map.All] for entries without their values, which stay at the owners.
+func (m Map) AllBare(ctx context.Context, prefix string) iter.Seq2[shard.Entry[[]byte], error] {
+	return inside.AllBare(ctx, m.Map, prefix)
+}
+
+// AfterBare is the same for [shard.Map.After].
+func (m Map) AfterBare(ctx context.Context, prefix, key string) iter.Seq2[shard.Entry[[]byte], error] {
+	return inside.AfterBare(ctx, m.Map, prefix, key)
+}
+
+// WatchBare is [shard.Map.WatchAll] for entries without their values.
+func (m Map) WatchBare(ctx context.Context, prefix string) iter.Seq2[shard.Change[[]byte], error] {
+	return inside.WatchBare(ctx, m.Map, prefix)
+}
+
 // WriteAll writes entries in batches, and returns their number. It skips those that have expired. The TTL is for those without an expiry,
 // and 0 means that of the map, except that an entry with a version then stays permanent. If the sequence has an error, the earlier
 // entries are written, and no later one.

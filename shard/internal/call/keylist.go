@@ -17,7 +17,7 @@ type keyList struct {
 	byShard []map[string]*listed // so that the move of one shard costs only its own keys
 	present chain
 	gone    chain
-	// valued is the first present key that has its value, or nil. All later ones have theirs.
+	// valued is the first present key that may have its value, or nil. No earlier one has its value.
 	valued *listed
 	last   uint64 // the number of the last change
 
@@ -46,7 +46,7 @@ func newKeyList(shards int, total *listSizes) keyList {
 type listed struct {
 	key        string // it never changes, so it may be read without a lock
 	tag        uint64 // the hash of the entry's tag
-	value      *value // nil if the key is gone, or the value has been dropped
+	value      *value // nil if the key is gone, or the value has been dropped or was not fetched
 	added      uint64 // the number of the change that has added the key
 	changed    uint64 // the number of its last change
 	prev, next *listed
@@ -136,6 +136,15 @@ func (l *keyList) write(shard int, v *value) *listed {
 	l.present.push(k)
 	if l.valued == nil {
 		l.valued = k
+	}
+	return k
+}
+
+// writeBare is write for an entry that has come without its value.
+func (l *keyList) writeBare(shard int, v *value) *listed {
+	k := l.write(shard, v)
+	if k.value == v {
+		l.dropValue(k)
 	}
 	return k
 }

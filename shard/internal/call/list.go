@@ -78,6 +78,11 @@ func (c *Caller) List(ctx context.Context, prefix, from string, yield func(messa
 	return c.listWith(ctx, prefix, from, 0, yield)
 }
 
+// ListBare is [Caller.List] for a caller that needs no values. Only an owner of release 0.12 still sends them.
+func (c *Caller) ListBare(ctx context.Context, prefix, from string, yield func(message.Entry) bool) error {
+	return c.listWith(ctx, prefix, from, message.Bare, yield)
+}
+
 // ListUndoubted is [Caller.List] for all entries. It fails with [ErrUnavailable] if silent members may have writes that an owner lacks.
 func (c *Caller) ListUndoubted(ctx context.Context, yield func(message.Entry) bool) error {
 	return c.listWith(ctx, "", "", message.Undoubted, yield)

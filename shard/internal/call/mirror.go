@@ -3,6 +3,7 @@ package call
 import (
 	"context"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -27,7 +28,7 @@ const (
 	// keysShare is the part of the map's memory limit that the lists of a member may take: an eighth.
 	keysShare = 8
 	// The values that readers have yet to get may take one part in valuesShare of that limit, but at least valuesMin, which has room
-	// for a few pages. A reader that finds a value dropped lists it again.
+	// for a few pages. A reader that finds a value missing lists it itself.
 	valuesShare, valuesMin = 32, 2 << 20
 )
 
@@ -273,10 +274,29 @@ func (m *mirror) trim() {
 	m.finished = 0
 }
 
+func roomForValues(room int64) int64 { return max(room/valuesShare, valuesMin) }
+
+// valuesToList returns how many bytes of values a stream's listing is to keep, before it goes on without values. room is the map's
+// memory limit.
+func (m *mirror) valuesToList(room int64) int64 {
+	isWanted := false
+	for r := range m.readers {
+		isWanted = isWanted || r.flags&message.Bare == 0
+	}
+	switch {
+	case !isWanted:
+		return 0
+	case m.current > 0: // the readers take the values as they come
+		return math.MaxInt64
+	}
+	// The readers wait for all keys, and then begin with the lowest. Further values would only push those out.
+	return roomForValues(room) / int64(len(m.streams))
+}
+
 // fit keeps the lists of the member within their limits, after this one has grown. room is the map's memory limit.
 func (m *mirror) fit(room int64) {
 	all := &m.caller.mirrors
-	for all.valueBytes > max(room/valuesShare, valuesMin) {
+	for all.valueBytes > roomForValues(room) {
 		largest := m // so that a slow reader of one prefix takes no values from the readers of another
 		for _, other := range all.byScope {
 			if other.list.valueBytes > largest.list.valueBytes {

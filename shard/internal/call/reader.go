@@ -27,6 +27,7 @@ type reader struct {
 	*mirror
 	yield  func(ChangeKind, message.Entry, error) bool
 	number uint64
+	flags  message.Flags // of its listings; Bare if the watcher needs no values
 
 	// The mirror's mu guards these fields.
 	taken   uint64 // the last change before it took its last batch
@@ -48,6 +49,15 @@ type reader struct {
 // WatchAll calls yield with the entries of a scope, then with Current, and then with their changes. It returns when yield returns false,
 // when ctx ends, or after an error that ends the watch.
 func (c *Caller) WatchAll(ctx context.Context, scope Scope, yield func(ChangeKind, message.Entry, error) bool) {
+	c.watchWith(ctx, scope, 0, yield)
+}
+
+// WatchBare is [Caller.WatchAll] for a watcher that needs no values. Its entries may have them all the same.
+func (c *Caller) WatchBare(ctx context.Context, scope Scope, yield func(ChangeKind, message.Entry, error) bool) {
+	c.watchWith(ctx, scope, message.Bare, yield)
+}
+
+func (c *Caller) watchWith(ctx context.Context, scope Scope, flags message.Flags, yield func(ChangeKind, message.Entry, error) bool) {
 	var err error
 	hasNoKeys := len(scope.Prefix) > message.KeyMax || (scope.IsOwn && c.Holder == nil)
 	switch {
@@ -55,7 +65,7 @@ func (c *Caller) WatchAll(ctx context.Context, scope Scope, yield func(ChangeKin
 	case c.ctx.Err() != nil:
 		err = ErrClosed
 	case !hasNoKeys:
-		err = c.watchMirror(ctx, scope, yield)
+		err = c.watchMirror(ctx, scope, flags, yield)
 	case yield(Current, message.Entry{}, nil):
 		select {
 		case <-ctx.Done():
@@ -69,11 +79,11 @@ func (c *Caller) WatchAll(ctx context.Context, scope Scope, yield func(ChangeKin
 }
 
 // watchMirror runs a reader, and returns the error that ends it, if any.
-func (c *Caller) watchMirror(ctx context.Context, scope Scope, yield func(ChangeKind, message.Entry, error) bool) error {
+func (c *Caller) watchMirror(ctx context.Context, scope Scope, flags message.Flags, yield func(ChangeKind, message.Entry, error) bool) error {
 	c.mirrors.mu.Lock()
 	m := c.mirrors.open(c, scope)
 	m.wanted++
-	r := &reader{mirror: m, yield: yield, number: m.wanted, deferred: map[*listed]uint64{}}
+	r := &reader{mirror: m, yield: yield, number: m.wanted, flags: flags, deferred: map[*listed]uint64{}}
 	m.readers[r] = struct{}{}
 	m.mu.Unlock()
 	pace.Wake(m.due)
@@ -238,7 +248,7 @@ func sortByKey(batch []*listed) {
 	slices.SortFunc(batch, func(a, b *listed) int { return strings.Compare(a.key, b.key) })
 }
 
-// deliver yields the keys of a batch. If the list has dropped some of their values, it gets those from a listing.
+// deliver yields the keys of a batch. If the list lacks some of their values, it gets those from a listing.
 func (r *reader) deliver(ctx context.Context, batch []*listed) {
 	for len(batch) > 0 && r.offer(ctx, batch[0], nil) {
 		batch = batch[1:]
@@ -253,7 +263,7 @@ func (r *reader) deliver(ctx context.Context, batch []*listed) {
 		}
 		batch = batch[1:]
 	}
-	l := &listing{Caller: r.caller, prefix: r.Prefix, flags: message.Apart}
+	l := &listing{Caller: r.caller, prefix: r.Prefix, flags: message.Apart | r.flags}
 	// If the listing fails, the keys are tried again. An outage is reported by the mirror.
 	_ = l.run(ctx, r.followedShards(batch), batch[0].key, func(key string, record replica.Record) bool {
 		for len(batch) > 0 && batch[0].key < key {

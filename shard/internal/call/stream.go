@@ -324,28 +324,31 @@ func (s *stream) askForPage(ctx context.Context, q *message.Request, shards []in
 
 // relist brings the keys of some shards up to date, and reports whether it could. Otherwise it gives the shards up.
 func (s *stream) relist(id uint64, shards []int) bool {
+	room := s.caller.Room()
 	s.mu.Lock()
 	s.listings++
-	number := s.listings
+	number, left := s.listings, s.valuesToList(room)
 	s.mu.Unlock()
 
-	l := &listing{Caller: s.caller, prefix: s.Prefix, flags: message.Apart}
-	l.askOwner = func(ctx context.Context, q *message.Request, shards []int) (message.Response, error) {
-		q.Session = id
-		return s.askForPage(ctx, q, shards)
+	var err error
+	var from string // the first key whose value is not wanted
+	if left > 0 {
+		err = s.scan(id, shards, "", 0, func(shard int, v *value) bool {
+			if v.bytes() >= left {
+				from, left = v.Key, 0
+				return false
+			}
+			left -= v.bytes()
+			s.list.write(shard, v).listing = number
+			return true
+		})
 	}
-	err := l.run(s.ctx, shards, "", func(key string, record replica.Record) bool {
-		v, room := s.caller.valueOf(key, record), s.caller.Room()
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		last := s.list.last
-		s.list.write(place.ShardOf(key, len(s.sources)), v).listing = number
-		if s.list.last > last {
-			s.fit(room)
-			s.changed.Notify()
-		}
-		return s.ctx.Err() == nil
-	})
+	if err == nil && left == 0 {
+		err = s.scan(id, shards, from, message.Bare, func(shard int, v *value) bool {
+			s.list.writeBare(shard, v).listing = number
+			return true
+		})
+	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -363,4 +366,25 @@ func (s *stream) relist(id uint64, shards []int) bool {
 		s.noteFollowed(shard)
 	}
 	return true
+}
+
+// scan lists some shards at the owner from a key on. It calls note with each entry under mu, until that returns false.
+func (s *stream) scan(id uint64, shards []int, from string, flags message.Flags, note func(shard int, v *value) bool) error {
+	l := &listing{Caller: s.caller, prefix: s.Prefix, flags: message.Apart | flags}
+	l.askOwner = func(ctx context.Context, q *message.Request, shards []int) (message.Response, error) {
+		q.Session = id
+		return s.askForPage(ctx, q, shards)
+	}
+	return l.run(s.ctx, shards, from, func(key string, record replica.Record) bool {
+		v, room := s.caller.valueOf(key, record), s.caller.Room()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		last := s.list.last
+		goesOn := note(place.ShardOf(key, len(s.sources)), v)
+		if s.list.last > last {
+			s.fit(room)
+			s.changed.Notify()
+		}
+		return goesOn && s.ctx.Err() == nil
+	})
 }

@@ -135,6 +135,7 @@ const (
 	Batched                     // the call is part of a batch, which must not wait for a load
 	Deletes                     // a Scan is for a deletion, so it needs no values, and the owner discards the loads of such keys
 	Undoubted                   // a Scan is for a backup, so the owner refuses it if silent members may have writes that it lacks
+	Bare                        // a Scan leaves out the values, and keeps the versions and expiries
 )
 
 // Request is a call of the map, as the owner gets it.

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 
 	"github.com/hearsay-gossip/hearsay/internal/base/offheap"
+	"github.com/hearsay-gossip/hearsay/shard/internal/field"
 )
 
 // cell is the address of an item in the memory of a table. It is a multiple of 8.
@@ -137,6 +138,22 @@ func (cs *cells) compareKey(c cell, key string) int {
 func (cs *cells) key(c cell) string    { return cs.memory.Text(cs.keyPlace(c)) }
 func (cs *cells) record(c cell) Record { return Record(cs.memory.Text(cs.recordPlace(c))) }
 func (cs *cells) item(c cell) Item     { return Item(cs.memory.Text(int(c)+itemAt, cs.itemLength(c))) }
+
+// bareItem returns the item of a cell without reading its values; see [Replica.StepBare].
+func (cs *cells) bareItem(c cell) Item {
+	record := make([]byte, 0, versionHeadMax)
+	at, length := cs.recordPlace(c)
+	for end := at + length; at < end; {
+		head := cs.memory.Text(at, min(versionHeadMax, end-at))
+		in := field.Reader[string]{Rest: head}
+		v := Version{Dot: Dot{in.ID(), in.Number()}, Written: in.Number(), Expires: in.Number()}
+		valueLength := in.Index()
+		at += len(head) - len(in.Rest) + valueLength
+		v.Written = 0
+		record = appendVersionHead(record, v, 0)
+	}
+	return build(cs.key(c), record, nil)
+}
 
 func (cs *cells) rank(c cell) uint64          { return cs.memory.Uint64(int(c) + rankAt) }
 func (cs *cells) setRank(c cell, rank uint64) { cs.memory.PutUint64(int(c)+rankAt, rank) }

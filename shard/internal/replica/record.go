@@ -52,6 +52,9 @@ func (v Version) Compare(w Version) int {
 // missing key.
 type Record string
 
+// versionHeadMax is the most that a version takes without its value.
+const versionHeadMax = 8 + 4*binary.MaxVarintLen64
+
 func appendVersionHead(b []byte, v Version, valueLength int) []byte {
 	return field.AppendNumbers(field.AppendID(b, v.Writer), v.N, v.Written, v.Expires, uint64(valueLength))
 }
@@ -144,7 +147,7 @@ func ItemOf(key string, r Record) Item { return build(key, nil, []byte(r)) }
 
 // NewItem returns an item with one version, whose value is given apart so that it is copied only once.
 func NewItem(key string, v Version, value []byte) Item {
-	return build(key, appendVersionHead(make([]byte, 0, 48), v, len(value)), value)
+	return build(key, appendVersionHead(make([]byte, 0, versionHeadMax), v, len(value)), value)
 }
 
 // build returns an item whose record consists of two parts.

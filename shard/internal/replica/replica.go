@@ -130,10 +130,20 @@ func (r *Replica) Seek(from string) (key string, found bool) {
 // Step returns the item of a key, or "" if that is missing, and the key that follows it. With [Replica.Seek], it lets a reader go
 // through a copy that changes between the steps. The reader gets each key that exists throughout, once and in order.
 func (r *Replica) Step(key string) (item Item, next string, hasNext bool) {
+	return r.step(key, (*cells).item)
+}
+
+// StepBare is [Replica.Step] for an item whose versions have only their dots and expiries. Its cost does not depend on the size of the
+// values. Without times of writing, the versions count as merged, so no Merge gets their empty values.
+func (r *Replica) StepBare(key string) (item Item, next string, hasNext bool) {
+	return r.step(key, (*cells).bareItem)
+}
+
+func (r *Replica) step(key string, read func(*cells, cell) Item) (item Item, next string, hasNext bool) {
 	t := &r.table
 	at, found := t.find(key)
 	if found {
-		item = t.cells.item(t.order.cell(at))
+		item = read(&t.cells, t.order.cell(at))
 		at.slot++
 	} else {
 		at = t.search(key)

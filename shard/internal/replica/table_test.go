@@ -168,3 +168,18 @@ func TestKeysAreFoundWhileLeavesSplitAndJoin(t *testing.T) {
 		}
 	})
 }
+
+func TestABareItemHasOnlyTheDotsAndExpiriesOfItsVersions(t *testing.T) {
+	var whole, bare []Version
+	for i, size := range []int{0, 100_000, 1, versionHeadMax, 0} {
+		v := Version{Dot: Dot{uint64(i), math.MaxUint64 >> (15 * i)}, Expires: math.MaxUint64 >> (16 * i)}
+		bare = append(bare, v)
+		v.Written, v.Value = math.MaxUint64-9+uint64(i), strings.Repeat("v", size)
+		whole = append(whole, v)
+		r := New()
+		r.Set(ItemOf("key", RecordOf(whole...)))
+		if item, _, _ := r.StepBare("key"); item != ItemOf("key", RecordOf(bare...)) {
+			t.Errorf("the item has %.20v, want %v", item.Record().Versions(), bare)
+		}
+	}
+}
