@@ -9,7 +9,8 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 )
 
-// Len returns the number of keys. It sends one request to each owner, so it costs the same for any number of keys. Errors are those of [Map.Get].
+// Len returns the number of keys. It sends one request to each owner, so it costs the same for any number of keys, except that an owner
+// must count the expired keys which it has not deleted yet. Errors are those of [Map.Get].
 func (m *Map[V]) Len(ctx context.Context) (int, error) {
 	n, err := m.calls.Len(ctx)
 	return n, m.describe("count", err)

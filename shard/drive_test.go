@@ -30,6 +30,9 @@ type disk struct {
 	written int
 	removed int  // files, which only a compaction removes
 	isShort bool // it has no room for more data, but still takes writes
+
+	perByte time.Duration // that a sync takes beyond syncTime
+	synced  int           // of the written bytes
 }
 
 func (f *fleet) disk(i int) *disk {
@@ -206,7 +209,12 @@ func (f file) Write(b []byte) (n int, _ error) {
 }
 
 func (f file) Sync() error {
-	time.Sleep(syncTime)
+	takes := syncTime
+	f.mount.disk.edit(func(d *disk) {
+		takes += time.Duration(d.written-d.synced) * d.perByte
+		d.synced = d.written
+	})
+	time.Sleep(takes)
 	var hung chan struct{}
 	f.mount.disk.edit(func(d *disk) { hung = d.hung })
 	if hung != nil {

@@ -117,6 +117,7 @@ func (v *server) fill(c parked, old replica.Record, now uint64) {
 		if expires != 0 && running.isForWrite {
 			expires = max(expires, message.After(writeGrace).From(now))
 		}
+		v.sweepForWrite(now)
 		item := v.primary.NewItem(c.Key, c.Value, expires, now)
 		r, _ = v.host.describe(c, item.Record())
 		r.Dot = replica.Dot{}

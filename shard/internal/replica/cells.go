@@ -122,6 +122,18 @@ func (cs *cells) recordPlace(c cell) (at, length int) {
 	return cs.text(at + length)
 }
 
+// hasOneVersion reports whether the first version of a cell's record is its last. It copies no value; see [appendVersionHead].
+func (cs *cells) hasOneVersion(c cell) bool {
+	const writerBytes, numbers = 8, 3 // which come before the value
+	start, length := cs.recordPlace(c)
+	at := start + writerBytes
+	for range numbers {
+		_, at = cs.memory.Uvarint(at)
+	}
+	valueAt, valueLength := cs.text(at)
+	return valueAt+valueLength == start+length
+}
+
 func (cs *cells) itemLength(c cell) int {
 	at, length := cs.recordPlace(c)
 	return at + length - (int(c) + itemAt)

@@ -33,6 +33,22 @@ func (ds *deadlines) first() (_ deadline, exists bool) {
 	return ds.get(0), true
 }
 
+// countExpired returns the number of items, at an index of the heap and below it, of which all versions have expired.
+func (ds *deadlines) countExpired(i int, now uint64, cs *cells) int {
+	if i >= ds.len() {
+		return 0
+	}
+	d := ds.get(i)
+	if d.at > now {
+		return 0
+	}
+	below := ds.countExpired(2*i+1, now, cs) + ds.countExpired(2*i+2, now, cs)
+	if cs.hasOneVersion(d.cell) || cs.record(d.cell).Unexpired(now) == "" {
+		return below + 1
+	}
+	return below
+}
+
 // set sets when the item of a cell expires; 0 means never. The cell may have moved since the last call.
 func (ds *deadlines) set(c cell, at uint64, cs *cells) {
 	i, count := cs.deadline(c)-1, ds.len()

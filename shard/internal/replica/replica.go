@@ -101,6 +101,11 @@ func (r *Replica) SetHead(head *Replica) {
 // Len returns the number of keys, including expired ones that have not been deleted yet.
 func (r *Replica) Len() int { return r.table.order.keys }
 
+// LenAt returns the number of keys that have a version which has not expired. It takes time for each key that has an expired one.
+func (r *Replica) LenAt(now uint64) int {
+	return r.Len() - r.table.deadlines.countExpired(0, now, &r.table.cells)
+}
+
 // Bytes returns the memory that the keys, their values and the results of operations take.
 func (r *Replica) Bytes() int64 { return r.table.bytes() + r.resultBytes }
 

@@ -174,6 +174,29 @@ func TestACopyAgreesWithAGoMapAndExpiresItsKeysInOrder(t *testing.T) {
 	}
 }
 
+func TestAKeyCountsUntilAllItsVersionsHaveExpired(t *testing.T) {
+	random, r := rand.New(rand.NewPCG(1, 2)), New()
+	defer r.Free()
+	for k := range 300 {
+		versions := make([]Version, 1+random.IntN(3))
+		for i := range versions {
+			versions[i] = Version{Dot: Dot{1, random.Uint64()}, Expires: random.Uint64N(10), Value: strings.Repeat("v", random.IntN(300))}
+		}
+		r.Set(ItemOf(fmt.Sprint(k), RecordOf(versions...)))
+	}
+	for now := range uint64(11) {
+		want := 0
+		for item := range r.Items {
+			if item.Record().Unexpired(now) != "" {
+				want++
+			}
+		}
+		if got := r.LenAt(now); got != want {
+			t.Errorf("at %d, the copy counts %d keys, want %d", now, got, want)
+		}
+	}
+}
+
 func TestAFetchTransfersOnlyTheDifferences(t *testing.T) {
 	base := New()
 	for k := range 200 {

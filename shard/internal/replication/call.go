@@ -144,19 +144,31 @@ func (p *Primary) Lookup(key string, now uint64) replica.Record {
 	return rest
 }
 
-// expireAtOnce bounds the keys that expire in one call, during which the shard serves nobody.
-const expireAtOnce = 256
-
-// Expire deletes some of the keys that have expired, and reports whether that was all.
-func (p *Primary) Expire(now uint64) (isDone bool) {
-	for range expireAtOnce {
+// Expire deletes the keys that have expired, but no more than some number.
+func (p *Primary) Expire(now uint64, limit int) {
+	for range limit {
 		key, found := p.shard.copy.Expired(now)
 		if !found {
-			return true
+			return
 		}
 		p.Lookup(key, now)
 	}
-	return false
+}
+
+// Sweep is [Primary.Expire] with flow control: it does nothing until the deletions of the last sweep are readable. If awaitsAll is set,
+// each current follower must have them, too. It reports whether it has deleted any key.
+func (p *Primary) Sweep(now uint64, limit int, awaitsAll bool) (hasDeleted bool) {
+	isBehind := func(f *Progress) bool { return f.state == current && f.match < p.swept }
+	if p.readable < p.swept || (awaitsAll && slices.ContainsFunc(p.followers, isBehind)) {
+		return false
+	}
+	before := p.last()
+	p.Expire(now, limit)
+	if p.last() == before {
+		return false
+	}
+	p.swept = p.last()
+	return true
 }
 
 // RespondForKey sends a response that depends on the record of the call's key, once the last change of that key is readable.

@@ -213,3 +213,25 @@ func TestOnlyARegularFollowerWaitsForItsOwnCopy(t *testing.T) {
 		}
 	}
 }
+
+func TestASweepWaitsUntilItsLastDeletionsAreConfirmed(t *testing.T) {
+	for name, c := range map[string]struct {
+		readable, behind Index
+		state            state
+		awaitsAll, want  bool
+	}{
+		"all have them":                {4, 4, current, true, true},
+		"they are not readable":        {3, 4, current, false, false},
+		"a follower lacks them":        {4, 3, current, true, false},
+		"that one is not awaited":      {4, 3, current, false, true},
+		"that one is fetching instead": {4, 3, fetching, true, true},
+	} {
+		p := primaryOfThree(t)
+		p.shard.copy.Set(replica.NewItem("k", replica.Version{Expires: 1}, nil))
+		p.swept, p.readable = 4, c.readable
+		p.followers[1].match, p.followers[1].state = c.behind, c.state
+		if got := p.Sweep(1, 1, c.awaitsAll); got != c.want || (p.shard.copy.Len() == 0) != c.want {
+			t.Errorf("%s: Sweep returns %t, and leaves %d keys", name, got, p.shard.copy.Len())
+		}
+	}
+}

@@ -61,6 +61,8 @@ type Primary struct {
 	// followersTicket is the ticket of the note that lists the followers.
 	followersTicket uint64
 
+	// swept is the last change that [Primary.Sweep] has proposed.
+	swept Index
 	// removals are the changes after readable that have left no dot in the record of their key, in order.
 	removals []removal
 	// waiters are the responses that are held back until their changes are committed.
