@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
@@ -221,4 +223,33 @@ func TestTTLDoesNotRunOutWhileItsWriteWaitsForTheCommit(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Renewals would double the load of a link that is behind, so it would never catch up with a load of more than half its capacity.
+func TestWriteThatWaitsForABusyFollowerIsNotRenewed(t *testing.T) {
+	testsize.Medium(t)
+	synctest.Test(t, func(t *testing.T) {
+		const ttl = 10 * time.Second
+		f := newFleet(t, hearsaytest.Options{Nodes: 2}, func(int) shard.Options[string] {
+			return shard.WithShards(shard.Options[string]{TTL: ttl, Merge: union}, 64)
+		})
+		f.settle()
+		var keys []string
+		for k := 0; len(keys) < 300; k++ {
+			if key := fmt.Sprint(k); f.homes(key)[0] == 0 {
+				keys = append(keys, key)
+			}
+		}
+		f.SetLatency(200 * time.Millisecond)
+		value, began := strings.Repeat("v", 200_000), time.Now()
+		together(numbers(len(keys)), func(i int) { f.put(0, keys[i], value) })
+		if took := time.Since(began); took < 3*time.Second {
+			t.Fatalf("the writes have waited only %v", took)
+		}
+		for _, key := range keys {
+			if e, err := f.at(0).Entry(t.Context(), key); !e.Found || e.Expires.After(began.Add(ttl)) || err != nil {
+				t.Fatalf("%s expires after %v, with the error %v", key, e.Expires.Sub(began), err)
+			}
+		}
+	})
 }

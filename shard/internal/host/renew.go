@@ -11,7 +11,10 @@ import (
 
 // An item gets its expiry when it is proposed, but nobody can read it until it is committed. That takes over half a minute if all
 // followers have crashed, so a write could succeed with a value that has expired. The owner therefore renews such a write: it proposes the
-// same value with a fresh TTL whenever half of that has passed, and once more after the commit. The caller gets the response to the last one.
+// same value with a fresh TTL once the commit is late, then whenever half of the TTL has passed, and once more after the commit. The caller
+// gets the response to the last one.
+//
+// It does so only while a follower is silent. If the followers are merely behind, renewals would double their load, and keep them behind.
 //
 // A renewal has the deduplication record of its write, so retries and joins still see one write. It never replaces another change of the key.
 
@@ -19,7 +22,7 @@ const (
 	// Only writes with a TTL in this range are renewed. A shorter one would cost more than a change each second. A longer one loses at
 	// most a tenth before its call times out.
 	renewedTTLMin, renewedTTLMax = 2 * time.Second, lateShare * message.CallTimeout
-	// A commit is late if it has taken one part in lateShare of the TTL, and at least lateMin, which is far more than a busy disk needs.
+	// A commit is late if it has taken one part in lateShare of the TTL, and at least lateMin or else half of the TTL.
 	lateShare, lateMin = 10, 2 * time.Second
 )
 
@@ -33,7 +36,6 @@ type timedWrite struct {
 	reply        message.Reply
 
 	ttl       time.Duration
-	began     time.Time
 	dot       replica.Dot // of the value that it has proposed last
 	timer     *time.Timer // for the next renewal; nil if the commit has needed no wait
 	isRenewed bool
@@ -51,21 +53,28 @@ func (v *server) put(c parked, edit message.Edit, result string, now uint64) {
 	version, _ := item.Record().Cut()
 	w := &timedWrite{
 		server: v, key: c.Key, session: c.Session, seq: c.Seq, result: result, arrived: c.Arrived, reply: c.Reply,
-		ttl: ttl, began: time.Now(), dot: version.Dot,
+		ttl: ttl, dot: version.Dot,
 	}
 	c.Reply = w.finish
 	v.primary.Put(c.Call, item, result, now)
 	if !w.isOver {
-		w.timer = time.AfterFunc(ttl/2, w.keepAlive)
+		w.timer = time.AfterFunc(w.lateAfter(), w.keepAlive)
 	}
 }
 
-// keepAlive renews the write while it waits, unless the shard takes no further writes. It takes the shard's lock.
+func (w *timedWrite) lateAfter() time.Duration { return min(max(w.ttl/lateShare, lateMin), w.ttl/2) }
+
+// keepAlive renews the write while a follower is silent, unless the shard takes no further writes. It takes the shard's lock.
 func (w *timedWrite) keepAlive() {
 	w.host.noteAwake()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.isOver {
+		return
+	}
+	late := w.lateAfter()
+	if !w.primary.MayWaitFor(func(follower replication.Peer) bool { return follower.(*peer).silence() >= late }) {
+		w.timer.Reset(late / 2)
 		return
 	}
 	ignore := func(message.Response) {}
@@ -81,8 +90,7 @@ func (w *timedWrite) finish(r message.Response) {
 	if w.timer != nil {
 		w.timer.Stop()
 	}
-	isLate := w.isRenewed || time.Since(w.began) >= max(w.ttl/lateShare, lateMin)
-	if r.Status != message.OK || !isLate {
+	if r.Status != message.OK || !w.isRenewed {
 		w.reply(r)
 		return
 	}
