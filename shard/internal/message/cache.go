@@ -7,20 +7,6 @@ import (
 	"github.com/hearsay-gossip/hearsay/shard/internal/replica"
 )
 
-// The flags of caches. Release 0.12 knows none of them.
-const (
-	// ForWrite is set in a Get that loads a key for a write, which must still find the value however soon that expires.
-	ForWrite Flags = 1 << (8 + iota)
-	// GivesUp makes a Get say only that the caller of an earlier Get with the same Session has gone.
-	GivesUp
-	// Oversized is set in a Fill that Fails because its value is too large to be sent.
-	Oversized
-	// Canceled is set in a Fill that Fails because its member has canceled the load.
-	Canceled
-	// TakesUnconfirmed is set in a write whose caller knows the status Unconfirmed.
-	TakesUnconfirmed
-)
-
 // The statuses of caches. Only callers that have set the matching flag get them.
 const (
 	// MustLoad answers a call with Loads other than a Get, if its key is missing and can be loaded. The owner has done nothing.

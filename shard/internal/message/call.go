@@ -125,17 +125,22 @@ func (op Op) Writes() bool { return (Put <= op && op <= Withdraw) || op == Run |
 // Flags qualify a request.
 type Flags uint16
 
-// The flags.
+// The flags. Release 0.12 knows those up to Apart.
 const (
-	Removes   Flags = 1 << iota // a Swap deletes the key, and a Fill has found none
-	Loads                       // a Get loads a missing key
-	CanLoad                     // the caller does that if the owner cannot
-	Fails                       // the Value of a Fill is the text of an error
-	Apart                       // a Get leaves concurrent values unmerged, and a Scan those that it cannot merge
-	Batched                     // the call is part of a batch, which must not wait for a load
-	Deletes                     // a Scan is for a deletion, so it needs no values, and the owner discards the loads of such keys
-	Undoubted                   // a Scan is for a backup, so the owner refuses it if silent members may have writes that it lacks
-	Bare                        // a Scan leaves out the values, and keeps the versions and expiries
+	Removes          Flags = 1 << iota // a Swap deletes the key, and a Fill has found none
+	Loads                              // a Get loads a missing key
+	CanLoad                            // the caller does that if the owner cannot
+	Fails                              // the Value of a Fill is the text of an error
+	Apart                              // a Get leaves concurrent values unmerged, and a Scan those that it cannot merge
+	Batched                            // the call is part of a batch, which must not wait for a load
+	Deletes                            // a Scan is for a deletion, so it needs no values, and the owner discards the loads of such keys
+	Undoubted                          // a Scan is for a backup, so the owner refuses it if silent members may have writes that it lacks
+	Bare                               // a Scan leaves out the values, and keeps the versions and expiries
+	ForWrite                           // a Get loads a key for a write, which must still find the value however soon that expires
+	GivesUp                            // a Get says only that the caller of an earlier Get with the same Session has gone
+	Oversized                          // a Fill Fails because its value is too large to be sent
+	Canceled                           // a Fill Fails because its member has canceled the load
+	TakesUnconfirmed                   // the caller of a write knows the status Unconfirmed
 )
 
 // Request is a call of the map, as the owner gets it.
