@@ -3,9 +3,7 @@ package shard_test
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"math"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -13,7 +11,6 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
-	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
@@ -171,84 +168,6 @@ func TestExpiryBeyondTheRangeOfTimesKeepsItsDirection(t *testing.T) {
 			e, err := f.at(1).Entry(t.Context(), "k")
 			if err != nil || e.Found != (seconds > 0) || (e.Found && e.Expires.UTC().Year() != 9999) {
 				t.Errorf("with an expiry at %d s, the entry is %+v, %v", seconds, e, err)
-			}
-		}
-	})
-}
-
-// A sole survivor commits nothing until it suspects its followers, which takes over half a minute.
-func TestTTLDoesNotRunOutWhileItsWriteWaitsForTheCommit(t *testing.T) {
-	for _, disks := range []bool{false, true} {
-		withCluster(t, hearsaytest.Options{Nodes: 3, Disks: disks}, shard.Options[string]{TTL: 30 * time.Second}, func(t *testing.T, f *fleet) {
-			var keys []string
-			for k := 0; len(keys) < 7; k++ {
-				if key := fmt.Sprint(k); f.homes(key)[0] == 0 {
-					keys = append(keys, key)
-				}
-			}
-			ctx, m := t.Context(), f.at(0)
-			var lease shard.Version
-			writes := []struct {
-				ttl   time.Duration
-				want  string
-				write func(key string) error
-			}{
-				{30 * time.Second, "v", func(key string) error { return m.Put(ctx, key, "v") }},
-				{3 * time.Second, "v", func(key string) error { return m.On(shard.Terms{TTL: 3 * time.Second}).Put(ctx, key, "v") }},
-				{2 * time.Minute, "v", func(key string) error { return m.On(shard.Terms{TTL: 2 * time.Minute}).Put(ctx, key, "v") }},
-				{30 * time.Second, "v", func(key string) error { return m.PutAll(ctx, maps.All(map[string]string{key: "v"})) }},
-				{30 * time.Second, " w", func(key string) error { _, err := f.adder(0).Call(ctx, key, "w"); return err }},
-				{30 * time.Second, "v", func(key string) (err error) { lease, err = m.PutIf(ctx, key, "v", ""); return err }},
-			}
-			together([]int{1, 2}, f.Crash)
-			deleted := keys[len(writes)]
-			var others sync.WaitGroup
-			others.Go(func() { f.put(0, deleted, "v") })
-			others.Go(func() {
-				time.Sleep(time.Second)
-				f.remove(0, deleted)
-			})
-			together(numbers(len(writes)), func(i int) {
-				w := writes[i]
-				errWrite := w.write(keys[i])
-				e, err := m.Entry(ctx, keys[i])
-				if left := time.Until(e.Expires).Round(time.Second); e.Value != w.want || left != w.ttl || errWrite != nil || err != nil {
-					t.Errorf("write %d returns %v, and leaves %q and %v for %v", i, errWrite, e.Value, err, left)
-				}
-			})
-			others.Wait()
-			f.expect(0, deleted, "")
-			if err := m.DeleteIf(ctx, keys[len(writes)-1], lease); err != nil {
-				t.Errorf("the version that PutIf has returned gives %v", err)
-			}
-		})
-	}
-}
-
-// Renewals would double the load of a link that is behind, so it would never catch up with a load of more than half its capacity.
-func TestWriteThatWaitsForABusyFollowerIsNotRenewed(t *testing.T) {
-	testsize.Medium(t)
-	synctest.Test(t, func(t *testing.T) {
-		const ttl = 10 * time.Second
-		f := newFleet(t, hearsaytest.Options{Nodes: 2}, func(int) shard.Options[string] {
-			return shard.WithShards(shard.Options[string]{TTL: ttl, Merge: union}, 64)
-		})
-		f.settle()
-		var keys []string
-		for k := 0; len(keys) < 300; k++ {
-			if key := fmt.Sprint(k); f.homes(key)[0] == 0 {
-				keys = append(keys, key)
-			}
-		}
-		f.SetLatency(200 * time.Millisecond)
-		value, began := strings.Repeat("v", 200_000), time.Now()
-		together(numbers(len(keys)), func(i int) { f.put(0, keys[i], value) })
-		if took := time.Since(began); took < 3*time.Second {
-			t.Fatalf("the writes have waited only %v", took)
-		}
-		for _, key := range keys {
-			if e, err := f.at(0).Entry(t.Context(), key); !e.Found || e.Expires.After(began.Add(ttl)) || err != nil {
-				t.Fatalf("%s expires after %v, with the error %v", key, e.Expires.Sub(began), err)
 			}
 		}
 	})

@@ -69,14 +69,6 @@ func After(ttl time.Duration) Expiry {
 // At returns the expiry for a time; 0 means never.
 func At(micros uint64) Expiry { return Expiry(micros<<1 | 1) }
 
-// TTL returns the TTL of an expiry that [After] has made from one, or else 0.
-func (e Expiry) TTL() time.Duration {
-	if e&1 == 1 {
-		return 0
-	}
-	return time.Duration(e>>1) * time.Microsecond
-}
-
 // From returns when a value expires that is written now, or 0.
 func (e Expiry) From(now uint64) uint64 {
 	if e == 0 || e&1 == 1 {

@@ -147,11 +147,6 @@ func (p *Primary) Copies() int {
 	return copies
 }
 
-// MayWaitFor reports whether a function holds for any follower on which a commit may depend.
-func (p *Primary) MayWaitFor(is func(Peer) bool) bool {
-	return slices.ContainsFunc(p.followers, func(f *Progress) bool { return f.counts() && is(f.peer) })
-}
-
 // FullFollower returns a follower that has reached its limit of memory, or nil. The driver then refuses writes that add data.
 func (p *Primary) FullFollower() Peer {
 	for _, f := range p.followers {
