@@ -159,3 +159,32 @@ func TestALargePageOfTheSystemStaysWhileAnyPartIsInUse(t *testing.T) {
 		t.Errorf("pages %d to %d are given back", from, to)
 	}
 }
+
+func TestTrimKeepsThePagesInUseBetweenFreeOnes(t *testing.T) {
+	Trim()
+	var kept, freed Buffer
+	defer kept.Free()
+	const pages = 16
+	for n := 2; n <= pages; n++ { // the two take their pages in turns
+		kept.Resize(n * pageBytes)
+		freed.Resize(n * pageBytes)
+	}
+	want := strings.Repeat("k", kept.Len())
+	kept.Write(0, want)
+	freed.Free()
+	Trim()
+	if kept.Text(0, kept.Len()) != want || freed.Len() != 0 {
+		t.Errorf("the buffer in use has changed, or the free one has %d bytes", freed.Len())
+	}
+}
+
+// Only a system whose pages are larger than ours would show the mistake, by losing the bytes of such a page.
+func TestAPageInUseDoesNotCountAsIdle(t *testing.T) {
+	Trim()
+	var b Buffer
+	defer b.Free()
+	b.Resize(2 * pageBytes)
+	if slices.ContainsFunc(b.pages, func(p page) bool { return p.isIdle }) {
+		t.Error("the page could be given back with its neighbors")
+	}
+}
