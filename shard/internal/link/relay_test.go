@@ -2,9 +2,12 @@ package link
 
 import (
 	"bytes"
+	"errors"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/member"
+	"github.com/hearsay-gossip/hearsay/shard/internal/field"
 )
 
 func TestRelayPassesOnOnlyWhatIsForItsOwnDirectPeers(t *testing.T) {
@@ -31,11 +34,22 @@ func TestRelayPassesOnOnlyWhatIsForItsOwnDirectPeers(t *testing.T) {
 	}
 }
 
+func TestRequestForAnEarlierRunOfTheRelayIsNotPassedOn(t *testing.T) {
+	withEnds(t, func(t *testing.T, _ *hearsaytest.Cluster, ends [3]*end, p *Peer) {
+		earlier := ends[0].Add(ends[2].self.ID, 9)
+		_, err := p.send(t.Context(), earlier, echoRPC.Name, enclose(p.endpoint, p.Run, echoRequest{}))
+		if !errors.Is(err, errNotRelayed) || ends[1].echoed.Load() != 0 {
+			t.Errorf("the request gives %v, and has run %d times", err, ends[1].echoed.Load())
+		}
+	})
+}
+
 func FuzzRelayed(f *testing.F) {
 	whole := relayed{1, 2, member.NodeID{3}, []byte("payload")}.encode()
 	for n := range len(whole) + 1 {
 		f.Add(whole[:n])
 	}
+	f.Add(field.AppendText(make([]byte, 8+8), "short ID"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r, err := decodeRelayed(b)
 		if err != nil {

@@ -28,6 +28,8 @@ type end struct {
 	closed atomic.Int32         // counts the peers whose runs have ended
 	stop   context.CancelFunc
 	echoed atomic.Int32
+
+	refusesDirectProbes atomic.Bool
 }
 
 func (e *end) Self() place.Status    { return e.self }
@@ -59,7 +61,12 @@ func withEnds(t *testing.T, test func(t *testing.T, c *hearsaytest.Cluster, ends
 					e.peers[other] = e.Add(c.Node(other).Self().ID, uint64(1+other))
 				}
 			}
-			probeRPC.Handle(e.Endpoint, e.onProbe)
+			probeRPC.Handle(e.Endpoint, func(ctx context.Context, from place.Status, isRelayed bool) (struct{}, error) {
+				if !isRelayed && e.refusesDirectProbes.Load() {
+					return struct{}{}, errors.New("refused")
+				}
+				return e.onProbe(ctx, from, isRelayed)
+			})
 			echoRPC.Handle(e.Endpoint, func(_ context.Context, _ place.Status, q echoRequest) (struct{}, error) {
 				e.echoed.Add(1)
 				time.Sleep(q.Delay)
@@ -136,6 +143,40 @@ func TestNoRelayIsUsedByAMemberThatTheTargetDoesNotList(t *testing.T) {
 		c.CutLink(0, 1)
 		if err := callEcho(p, echoRequest{}); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("a request gives %v", err)
+		}
+	})
+}
+
+func TestNoRelayIsUsedByAMemberThatTheTargetListsAsGone(t *testing.T) {
+	withEnds(t, func(t *testing.T, c *hearsaytest.Cluster, ends [3]*end, _ *Peer) {
+		c.Crash(2)
+		time.Sleep(time.Minute)
+		if _, isListed := c.Node(1).LookupID(ends[2].self.ID); !isListed {
+			t.Fatal("the target has forgotten the member")
+		}
+		if _, err := ends[1].onProbe(t.Context(), ends[2].self, true); !errors.Is(err, errNoMember) {
+			t.Errorf("a relayed probe gives %v", err)
+		}
+	})
+}
+
+func TestNoRelayGetsAroundARefusal(t *testing.T) {
+	withEnds(t, func(t *testing.T, _ *hearsaytest.Cluster, ends [3]*end, p *Peer) {
+		ends[1].refusesDirectProbes.Store(true)
+		if p.race(p.candidates()) != nil {
+			t.Error("a relay wins the race")
+		}
+	})
+}
+
+func TestReunionEndsTheRequestsInFlight(t *testing.T) {
+	withEnds(t, func(t *testing.T, _ *hearsaytest.Cluster, _ [3]*end, p *Peer) {
+		time.AfterFunc(headStart/4, p.Reunite)
+		if err := callEcho(p, echoRequest{Delay: headStart / 2}); !errors.Is(err, context.Canceled) {
+			t.Errorf("the request gives %v", err)
+		}
+		if err := callEcho(p, echoRequest{Delay: headStart / 2}); err != nil {
+			t.Errorf("the next request gives %v", err)
 		}
 	})
 }
