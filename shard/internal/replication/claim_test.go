@@ -30,6 +30,40 @@ func TestAClaimantServesOnlyWhileItsClaimStands(t *testing.T) {
 	}
 }
 
+func TestAMemberClaimsOnlyItsOwnShard(t *testing.T) {
+	s := memberWithKey(t)
+	r := NewRound(s.view)
+	s.Campaign(r, 11)
+	if len(r.Request()) > 0 {
+		t.Errorf("a follower claims %v", r.Request())
+	}
+	a := claimant(t)
+	if got := a.round.Request(); !slices.Equal(got, []message.Claim{{Term: a.promised}}) {
+		t.Errorf("the owner claims %v in the term %v", got, a.promised)
+	}
+}
+
+// The copy may have got changes of the later primary, which the join lacks.
+func TestAJoinIsDroppedIfALaterClaimHasCome(t *testing.T) {
+	a, joined := claimant(t), replica.New()
+	put(joined, "outdated")
+	a.Promise(message.Term{N: a.promised.N + 1})
+	put(a.copy, "acknowledged")
+	a.round.Claims[0].HandleJoin(joined)
+	if a.copy.Get("acknowledged") == "" {
+		t.Errorf("the copy has %q", slices.Collect(a.copy.Items))
+	}
+}
+
+func TestAPromiseSaysWhoMayHaveMoreThanALiveCopy(t *testing.T) {
+	s := memberWithKey(t)
+	s.recent.Holders, s.doubt.Holders, s.note.Next = []uint64{3}, []uint64{4}, []uint64{4}
+	p, _ := s.HandleClaim(place.Status{Run: 2}, message.Term{N: 11, Run: 2})
+	if !slices.Equal(p.Recent.Holders, []uint64{3}) || !slices.Equal(p.Doubt.Holders, []uint64{4}) {
+		t.Errorf("the claim gets %+v", p)
+	}
+}
+
 func TestOneRefusalEndsAClaim(t *testing.T) {
 	a := claimant(t)
 	a.answers = slices.Insert(a.answers, 0, message.Promises{Shards: []message.Promise{{}}})
