@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/hearsay-gossip/hearsay/member"
 	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/place"
@@ -180,6 +181,22 @@ func TestASurvivorInAnotherZoneServesUnlessItHasNeededASnapshot(t *testing.T) {
 		if got := a.finish(); got != want {
 			t.Errorf("it has needed a snapshot: %t, and the verdict is %d", needsSnapshot, got)
 		}
+	}
+}
+
+// silence is a member whose absent peers may be running beyond a partition.
+type silence struct{ bareEnv }
+
+func (silence) FateOf(member.NodeID) Fate { return Silent }
+
+func TestASurvivorThatServesBesideSilentHoldersSavesItsDoubt(t *testing.T) {
+	a := claimant(t)
+	a.env, a.view.Self.Disk, a.answers, a.round.Peers = silence{bareEnv{t}}, 1, nil, nil
+	a.own.Holders = holders.List{{Disk: 2}, {Disk: 3}}
+	a.complete, a.note.Complete, a.log = true, true, new(countingLog)
+	a.recent = message.Recent{Holders: []uint64{1, 2, 3}, Primaries: []uint64{2}}
+	if got := a.finish(); got != Doubtful || !a.IsDoubted() || !slices.Equal(a.note.Next, []uint64{2, 3}) {
+		t.Errorf("the verdict is %d, the doubt %+v, and the note %+v", got, a.doubt, a.note)
 	}
 }
 

@@ -235,3 +235,17 @@ func TestASweepWaitsUntilItsLastDeletionsAreConfirmed(t *testing.T) {
 		}
 	}
 }
+
+// hastyDisk syncs its first ticket just before it gets a subscription, and so never reports that.
+type hastyDisk struct{ synced uint64 }
+
+func (d *hastyDisk) Synced() uint64  { return d.synced }
+func (d *hastyDisk) Notify(*Durable) { d.synced = 1 }
+
+func TestASyncJustBeforeTheSubscriptionCounts(t *testing.T) {
+	d := newDurable(memberWithKey(t))
+	d.expect(new(hastyDisk), 1, 5)
+	if d.synced != 5 {
+		t.Errorf("the disk has the changes up to %d", d.synced)
+	}
+}

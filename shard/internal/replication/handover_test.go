@@ -34,6 +34,37 @@ func TestAFollowerAppliesOnlyTheNextChangeOfItsPrimary(t *testing.T) {
 	}
 }
 
+// A primary of release 0.12 offers an incomplete shard, too.
+func TestACompleteCopyDoesNotFollowAnIncompleteOne(t *testing.T) {
+	s := memberWithKey(t)
+	if got := s.HandleOffer(place.Status{Run: 2}, message.Offer{Term: s.promised, Seen: s.copy.Seen}, nil); got != message.Refused || !s.complete {
+		t.Errorf("the verdict is %d, and the copy is complete: %t", got, s.complete)
+	}
+}
+
+func TestASavedCopyStaysCompleteOnDiskWhileItFollowsAnIncompleteOne(t *testing.T) {
+	s := memberWithKey(t)
+	s.complete = false
+	if got := s.HandleOffer(place.Status{Run: 2}, message.Offer{Term: s.promised, Seen: s.copy.Seen}, nil); got != message.Accepted || !s.IsSaved() {
+		t.Errorf("the verdict is %d, and the note %+v", got, s.note)
+	}
+}
+
+// While it needs a snapshot, writes do not wait for it, even if it is the only home in another zone.
+func TestAFollowerRemembersWhatItMayLackUntilItHasCaughtUp(t *testing.T) {
+	s, primary := memberWithKey(t), place.Status{Run: 2}
+	s.recent.Holders = []uint64{3, 4}
+	snapshot := s.copy.Clone()
+	put(snapshot, "later")
+	offer := message.Offer{Term: s.promised, Seen: snapshot.Seen, Complete: true}
+	if s.HandleOffer(primary, offer, nil) != message.Differs || !s.recent.NeedsSnapshot || len(s.recent.Holders) != 2 {
+		t.Errorf("before the snapshot, it remembers %+v", s.recent)
+	}
+	if s.HandleOffer(primary, offer, snapshot) != message.Accepted || s.recent.NeedsSnapshot || len(s.recent.Holders) > 0 {
+		t.Errorf("after the snapshot, it remembers %+v", s.recent)
+	}
+}
+
 func TestAResponseWaitsUntilTheCallersCopyHasItsChange(t *testing.T) {
 	for name, c := range map[string]struct {
 		then func(*Shard)
