@@ -33,8 +33,8 @@ type localConnection struct {
 	Config string `placeholder:"FILE" help:"Take the defaults of --http and --token-file from the agent's configuration file."`
 }
 
-// AfterApply reads that file.
-func (c *localConnection) AfterApply(t *terminal) error {
+// readConfig reads that file. It is no hook of the parser, because any other hook of the same command would silently hide it.
+func (c *localConnection) readConfig(t *terminal) error {
 	if c.Config == "" {
 		return nil
 	}

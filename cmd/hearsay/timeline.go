@@ -37,7 +37,7 @@ func (timelineCmd) Help() string {
 }
 
 // Validate refuses a repeated filter, of which only the last would count.
-func (*timelineCmd) Validate(parsed *kong.Context) error {
+func (c *timelineCmd) Validate(parsed *kong.Context) error {
 	given := make(map[string]bool)
 	for _, p := range parsed.Path {
 		if p.Flag == nil || !slices.Contains([]string{"node", "service", "key"}, p.Flag.Name) {
@@ -48,7 +48,7 @@ func (*timelineCmd) Validate(parsed *kong.Context) error {
 		}
 		given[p.Flag.Name] = true
 	}
-	return nil
+	return c.connection.Validate()
 }
 
 func (c *timelineCmd) Run(t *terminal) error {
