@@ -196,7 +196,12 @@ func TestASurvivorThatServesBesideSilentHoldersSavesItsDoubt(t *testing.T) {
 	a.complete, a.note.Complete, a.log = true, true, new(countingLog)
 	a.recent = message.Recent{Holders: []uint64{1, 2, 3}, Primaries: []uint64{2}}
 	if got := a.finish(); got != Doubtful || !a.IsDoubted() || !slices.Equal(a.note.Next, []uint64{2, 3}) {
-		t.Errorf("the verdict is %d, the doubt %+v, and the note %+v", got, a.doubt, a.note)
+		t.Fatalf("the verdict is %d, the doubt %+v, and the note %+v", got, a.doubt, a.note)
+	}
+	backup := new(caller).call(message.Scan)
+	backup.Flags = message.Undoubted
+	if a.primary.Admit(backup) == Admitted {
+		t.Error("the shard is listed for a backup")
 	}
 }
 

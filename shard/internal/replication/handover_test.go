@@ -34,6 +34,50 @@ func TestAFollowerAppliesOnlyTheNextChangeOfItsPrimary(t *testing.T) {
 	}
 }
 
+func TestAFollowerAppliesNoChangeOfAnotherTerm(t *testing.T) {
+	for n, want := range map[uint64]message.Verdict{9: message.Refused, 11: message.Differs} {
+		s := memberWithKey(t)
+		s.following = true
+		part := s.partWith(2)
+		part.Term.N = n
+		if got := s.HandlePart(part); got != want || s.copy.Seen[7] != 1 {
+			t.Errorf("for the term %d, the verdict is %d, and the copy has seen %v", n, got, s.copy.Seen)
+		}
+	}
+}
+
+func TestAFollowerNamesTheOtherHomesIfItsPrimaryCannot(t *testing.T) {
+	for health, want := range map[place.Health][]uint64{place.Working: nil, place.Failed: {2, 3}} {
+		s, v := memberWithKey(t), viewOf(2)
+		s.following = true
+		v.Homes[0], v.Peers = []place.Home{{Run: 2}, {Run: 1}, {Run: 3}}, s.view.Peers
+		v.Statuses = map[uint64]place.Status{2: {Run: 2, Disk: 2, Health: health}, 3: {Run: 3, Disk: 3}}
+		s.SetView(v)
+		if !slices.Equal(s.note.Next, want) {
+			t.Errorf("if the primary's disk has the health %d, the note names %v", health, s.note.Next)
+		}
+	}
+}
+
+func TestAResponseDoesNotWaitForAPrimaryThatIsOutOfReach(t *testing.T) {
+	s, got := memberWithKey(t), new(caller)
+	s.following, s.view.Peers = true, nil
+	s.Await(s.promised, message.Response{Dot: replica.Dot{Writer: 7, N: 2}}, got.reply)
+	if !got.has(message.Interrupted) {
+		t.Errorf("the caller gets %+v", *got)
+	}
+}
+
+// Deletions do not wait for it, so it may have missed one.
+func TestTheHeirOfTheOnlyCopyOfACacheDropsItWhenItsPrimaryIsLost(t *testing.T) {
+	s := memberWithKey(t)
+	s.following, s.copies, s.view.IsCache = true, 1, true
+	s.SetView(viewOf(1))
+	if !s.IsEmpty() {
+		t.Errorf("the copy has %q", slices.Collect(s.copy.Items))
+	}
+}
+
 // A primary of release 0.12 offers an incomplete shard, too.
 func TestACompleteCopyDoesNotFollowAnIncompleteOne(t *testing.T) {
 	s := memberWithKey(t)
