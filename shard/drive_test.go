@@ -232,7 +232,10 @@ func (f *fleet) start(nodes ...int) {
 	for _, i := range nodes {
 		before := f.at(i)
 		f.Start(i)
-		for f.at(i) == before {
+		for began := time.Now(); f.at(i) == before; {
+			if time.Since(began) > 10*time.Minute {
+				f.t.Fatalf("n%d does not open the map", i)
+			}
 			time.Sleep(syncTime)
 		}
 	}

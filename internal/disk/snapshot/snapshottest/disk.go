@@ -350,12 +350,30 @@ func (d *Disk) Rename(oldName, newName string) error {
 	if err := d.call(Rename); err != nil {
 		return err
 	}
+	if d.folders[oldName] {
+		d.renameFolder(oldName, newName)
+		return nil
+	}
 	node, ok := d.live[oldName]
 	if !ok {
 		return missing("rename", oldName)
 	}
 	d.change(change{dir: filepath.Dir(newName), unset: oldName, set: newName, node: node})
 	return nil
+}
+
+// renameFolder moves a folder that has only files. Like the creation of a folder, that is durable at once.
+func (d *Disk) renameFolder(oldName, newName string) {
+	delete(d.folders, oldName)
+	d.folders[newName] = true
+	d.syncFolder(oldName)
+	for _, name := range d.Names() {
+		if filepath.Dir(name) == oldName {
+			moved := change{unset: name, set: filepath.Join(newName, filepath.Base(name)), node: d.live[name]}
+			moved.apply(d.live)
+			moved.apply(d.durable)
+		}
+	}
 }
 
 // Remove implements [snapshot.FS].
@@ -375,6 +393,11 @@ func (d *Disk) SyncDir(dir string) error {
 	if err := d.call(SyncDir); err != nil {
 		return err
 	}
+	d.syncFolder(dir)
+	return nil
+}
+
+func (d *Disk) syncFolder(dir string) {
 	var rest []change
 	for _, c := range d.pending {
 		if c.dir == dir {
@@ -384,7 +407,6 @@ func (d *Disk) SyncDir(dir string) error {
 		}
 	}
 	d.pending = rest
-	return nil
 }
 
 // Lock implements [snapshot.FS]. The lock file itself is not shown.
