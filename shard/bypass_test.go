@@ -322,14 +322,38 @@ func TestDeletionIsUncertainWhileMostMembersAreSilent(t *testing.T) {
 		_, err := m.DeleteAll(ctx, "no such key")
 		wantError(t, err, shard.ErrUncertain, true)
 		f.remove(1, "1")
-		f.Heal()
-		f.settle()
+		f.reunite()
 		f.remove(0, "1")
 
 		together([]int{1, 2}, f.Crash)
 		time.Sleep(2 * time.Minute)
 		f.remove(0, "1")
 	})
+}
+
+// With one copy, no follower holds a deletion up, and a node that is cut off does not suspect most of a larger cluster.
+func TestDeletionIsUncertainSoonAfterItsOwnerIsCutOff(t *testing.T) {
+	for _, nodes := range []int{2, 3, 7} {
+		withFleet(t, nodes, shard.Options[string]{Cache: true, Copies: 1}, func(t *testing.T, f *fleet) {
+			key := f.keyAt(0)
+			f.Partition([]int{0})
+			cut := time.Now()
+			for time.Sleep(noticeTime); time.Since(cut) < 2*time.Minute; time.Sleep(500 * time.Millisecond) {
+				if err := f.at(0).Delete(t.Context(), key); !errors.Is(err, shard.ErrUncertain) {
+					t.Fatalf("%v after one of %d members was cut off, its deletion returns %v", time.Since(cut), nodes, err)
+				}
+			}
+			f.reunite()
+			f.remove(0, key)
+		})
+	}
+}
+
+// reunite ends a partition, and waits until the map has settled and node 0 misses nobody. The second may take half a second longer.
+func (f *fleet) reunite() {
+	f.Heal()
+	f.settle()
+	f.Await("node 0 misses nobody", func() bool { return len(f.Node(0).Freshness().Missing) == 0 })
 }
 
 func TestClearOutlastsTheReturnOfAnOwnerWhoseKeysItDidNotFind(t *testing.T) {

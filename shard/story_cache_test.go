@@ -128,6 +128,20 @@ func (c *storyCache) endDoubt() {
 	}
 }
 
+// noticeTime is how long a member may take to notice that it is cut off; see "Invalidation" in docs/reference/maps.md.
+const noticeTime = 5 * time.Second
+
+// forgetUnwitting drops the invalidations that a node has made before it could notice its partition. Its restart may undo those.
+func (c *storyCache) forgetUnwitting(node int, cut time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for key, all := range c.invalidations {
+		c.invalidations[key] = slices.DeleteFunc(all, func(made cacheCall) bool {
+			return made.node == node && !made.until.Before(cut) && made.until.Before(cut.Add(noticeTime))
+		})
+	}
+}
+
 // settleCache waits until the cache has settled after the end of all faults, and then looks for values that those have brought back.
 func (s *story) settleCache() {
 	isMoving := func(i int) bool { return s.cache.at(i).Stats().Moving > 0 }

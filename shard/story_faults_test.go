@@ -268,10 +268,12 @@ func (s *story) diskFault() {
 	case 13, 14, 15: // the disk keeps what the map has acknowledged there, but the cache forgets its deletions
 		s.t.Logf("partition of n%d, which ends with its restart", i)
 		s.cutOff([]int{i})
+		cut := time.Now()
 		passTime(time.Duration(s.random.IntN(30_000)) * time.Millisecond)
 		s.invalidate(i, s.random)
 		s.markCrashed(i)
 		s.cutPower(i)
+		s.cache.forgetUnwitting(i, cut)
 		s.start(i)
 		s.calm()
 	case 10: // two disks have room, so no write may fail

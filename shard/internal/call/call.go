@@ -195,7 +195,7 @@ func (c *Caller) tryWith(ctx context.Context, q *message.Request, fallback fallb
 	r, uncertain, err = c.retry(ctx, q, fallback)
 	s.end(q, &r, uncertain)
 	isDeletion := q.Op == message.Delete || (q.Op == message.Swap && q.Flags&message.Removes != 0)
-	if isDeletion && err == nil && c.Roster.View().IsOutnumbered { // the owner does not say so for a retry, or if it runs release 0.12
+	if isDeletion && err == nil && c.isOutnumbered() { // the owner does not say so for a retry, or if it runs release 0.12
 		err = errUnconfirmed
 	}
 	return r, uncertain, err

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
 	"github.com/hearsay-gossip/hearsay/shard/internal/pace"
 )
@@ -139,6 +140,36 @@ func (c *Caller) isMostlyDown() bool {
 		}
 	}
 	return down > up
+}
+
+// isOutnumbered reports whether at least half of the holders of a cache are silent. The view counts only those that are suspected, and a
+// node that is cut off suspects only a few. It misses all of them for half a minute, and then reports that it has no contact.
+func (c *Caller) isOutnumbered() bool {
+	view := c.Roster.View()
+	if !view.IsCache || view.IsOutnumbered {
+		return view.IsOutnumbered
+	}
+	known := c.Node.Freshness()
+	if len(known.Missing) == 0 {
+		return false
+	}
+	isCutOff := known.Cause == hearsay.StaleNoContact
+	silent, reachable := 0, 0
+	for _, status := range view.Absent {
+		if status.Phase.Serves() && slices.Contains(known.Missing, status.ID) {
+			silent++
+		}
+	}
+	for run, status := range view.Statuses {
+		switch {
+		case !status.Phase.Serves():
+		case run != view.Self.Run && isCutOff, slices.Contains(known.Missing, status.ID):
+			silent++
+		default:
+			reachable++
+		}
+	}
+	return silent > 0 && silent >= reachable
 }
 
 func (c *Caller) deferDeletion(t target) {

@@ -195,13 +195,13 @@ func (c *Caller) DeleteAll(ctx context.Context, prefix string) (n int, _ error) 
 
 func (c *Caller) deleteAll(ctx context.Context, prefix string) (int, error) {
 	defer c.near.dropAll(prefix) // the owners may have evicted some of those keys
-	wasOutnumbered := c.Roster.View().IsOutnumbered
+	wasOutnumbered := c.isOutnumbered()
 	w := c.NewWriter(ctx)
 	err := c.scan(ctx, prefix, "", message.Deletes, func(key string, _ replica.Record) bool {
 		return w.add(c.request(message.Delete, strings.Clone(key)), nil) == nil
 	})
 	n, err := w.Close(err)
-	if err == nil && (wasOutnumbered || c.Roster.View().IsOutnumbered) { // the silent members may have keys even if these have none
+	if err == nil && (wasOutnumbered || c.isOutnumbered()) { // the silent members may have keys even if these have none
 		err = errUnconfirmed
 	}
 	return n, err
