@@ -65,8 +65,7 @@ func TestInvalidationDoesNotWaitWhileMostMembersAreDown(t *testing.T) {
 							}
 						}
 					})
-					f.Heal()
-					f.settle()
+					f.reunite()
 					for _, key := range keys {
 						for _, i := range f.Running() {
 							f.expect(i, key, "new")
