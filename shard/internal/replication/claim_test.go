@@ -173,11 +173,8 @@ func TestAClaimantWithoutALiveCopyServesOnlyIfNobodyCanHaveMore(t *testing.T) {
 
 func TestASurvivorInAnotherZoneServesUnlessItHasNeededASnapshot(t *testing.T) {
 	for needsSnapshot, want := range map[bool]Verdict{false: Whole, true: Waiting} {
-		a := claimant(t)
-		a.view.Self.Disk, a.view.Self.Zone, a.answers, a.round.Peers = 1, "b", nil, nil
-		a.own.Holders = holders.List{{Disk: 2, Zone: "a"}, {Disk: 3, Zone: "a"}}
-		a.complete, a.note.Complete, a.log = true, true, new(countingLog)
-		a.recent = message.Recent{Holders: []uint64{1, 2, 3}, Primaries: []uint64{2}, NeedsSnapshot: needsSnapshot}
+		a := survivor(t)
+		a.view.Self.Zone, a.recent.NeedsSnapshot = "b", needsSnapshot
 		if got := a.finish(); got != want {
 			t.Errorf("it has needed a snapshot: %t, and the verdict is %d", needsSnapshot, got)
 		}
@@ -190,11 +187,8 @@ type silence struct{ bareEnv }
 func (silence) FateOf(member.NodeID) Fate { return Silent }
 
 func TestASurvivorThatServesBesideSilentHoldersSavesItsDoubt(t *testing.T) {
-	a := claimant(t)
-	a.env, a.view.Self.Disk, a.answers, a.round.Peers = silence{bareEnv{t}}, 1, nil, nil
-	a.own.Holders = holders.List{{Disk: 2}, {Disk: 3}}
-	a.complete, a.note.Complete, a.log = true, true, new(countingLog)
-	a.recent = message.Recent{Holders: []uint64{1, 2, 3}, Primaries: []uint64{2}}
+	a := survivor(t)
+	a.env = silence{bareEnv{t}}
 	if got := a.finish(); got != Doubtful || !a.IsDoubted() || !slices.Equal(a.note.Next, []uint64{2, 3}) {
 		t.Fatalf("the verdict is %d, the doubt %+v, and the note %+v", got, a.doubt, a.note)
 	}

@@ -196,6 +196,7 @@ func TestAMemberDiscardsOnlyTheCopyThatItHasReported(t *testing.T) {
 		"it is released":            {message.Discard, func(*Shard) {}, true, true},
 		"by an incomplete primary":  {message.Discard | message.Unavailable, func(*Shard) {}, true, true},
 		"it has got a change since": {message.Discard, func(s *Shard) { s.HandlePart(s.partWith(2)) }, false, false},
+		"the layout has changed":    {message.Discard, func(s *Shard) { s.SetView(s.view) }, false, false},
 		"it stops with its files":   {message.Discard, func(s *Shard) { s.view.Self.Keeps = true }, true, false},
 		"it is to keep the copy":    {message.Keep, func(*Shard) {}, false, false},
 	} {

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/message"
@@ -41,17 +42,65 @@ func TestAShardLacksSpaceUnlessTwoDisksHaveRoomOrOneOfAPair(t *testing.T) {
 
 func TestAFollowerThatHasFallenFarBehindStartsAgain(t *testing.T) {
 	p := primaryOfThree(t)
-	v, slow := p.shard.view, p.followers[1]
-	v.Statuses, v.Peers = map[uint64]place.Status{}, map[uint64]Peer{}
-	for _, f := range p.followers {
-		run := f.status.Run
-		v.Homes[0], v.Statuses[run], v.Peers[run] = append(v.Homes[0], place.Home{Run: run}), f.status, f.peer
-	}
+	p.giveHomes()
+	slow := p.followers[1]
 	for range 2 * backlogSlack / message.ValueMax {
 		p.Propose(p.NewItem("k", make([]byte, message.ValueMax), 0, 0))
 		p.replicate()
 	}
 	if next, _ := p.shard.Offer(slow.peer); next == nil {
 		t.Errorf("it gets no offer, and has the state %d", slow.state)
+	}
+}
+
+// A stand-in only adds a copy, but without a regular follower the shard has too few.
+func TestOnlyAStandInIsLeftOutForLackOfRoom(t *testing.T) {
+	for _, c := range []struct {
+		standsIn, isFull, isShort bool
+		followers                 int
+	}{{true, false, false, 3}, {true, true, false, 2}, {true, false, true, 2}, {false, true, false, 3}, {false, false, true, 3}} {
+		p := primaryOfThree(t)
+		p.giveDisks(5, 5, 5)
+		p.giveHomes()
+		p.shard.view.addHome(place.Status{Run: 4, Disk: 4, Phase: place.Serving, Full: c.isFull, Short: c.isShort}, c.standsIn)
+		p.reconfigure()
+		if len(p.followers) != c.followers {
+			t.Errorf("%+v: there are %d followers", c, len(p.followers))
+		}
+	}
+}
+
+func TestWritesAreRefusedUntilTheOnlyStandInHasRoom(t *testing.T) {
+	p := lonePrimary(t)
+	p.shard.copies = 2
+	standIn := p.shard.view.addHome(place.Status{Run: 2, Phase: place.Serving, Full: true}, true)
+	p.reconfigure()
+	for _, isFull := range []bool{true, false} {
+		standIn.Status().Full = isFull
+		p.Tick()
+		if got := p.Admit(new(caller).call(message.Put)); (got == Admitted) == isFull {
+			t.Errorf("the stand-in is full: %t, and the admission is %d", isFull, got)
+		}
+	}
+}
+
+// A later primary may build on them.
+func TestAPrimaryThatStepsDownSavesTheChangesThatNoFollowerHas(t *testing.T) {
+	p := primaryOfThree(t)
+	p.giveDisks(5)
+	p.Propose(p.NewItem("k", nil, 0, 0))
+	p.shard.StepDown()
+	if got := p.shard.log.Ticket(); got != 1 {
+		t.Errorf("the disk has been given %d changes", got)
+	}
+}
+
+func TestAPrimaryCommitsNothingUntilItsDiskNamesItsFollowers(t *testing.T) {
+	p := primaryOfThree(t)
+	p.giveDisks(5, 5, 5)
+	p.giveHomes()
+	p.reconfigure()
+	if !slices.Equal(p.shard.note.Next, []uint64{2, 3}) || p.committed > 0 {
+		t.Errorf("the note names %v, and the changes up to %d are committed", p.shard.note.Next, p.committed)
 	}
 }

@@ -143,3 +143,20 @@ func (p *Primary) giveDisks(own Index, others ...Index) {
 		f.status.Disk, f.disk.synced = f.status.Run, synced
 	}
 }
+
+// giveHomes puts the primary's followers into its layout, so that they remain when it chooses its followers again.
+func (p *Primary) giveHomes() {
+	for _, f := range p.followers {
+		f.peer = p.shard.view.addHome(f.status, false)
+	}
+}
+
+// addHome makes another member the shard's last home, and returns it.
+func (v *View) addHome(status place.Status, standsIn bool) Peer {
+	if v.Statuses == nil {
+		v.Statuses, v.Peers = map[uint64]place.Status{}, map[uint64]Peer{}
+	}
+	v.Homes[0] = append(v.Homes[0], place.Home{Run: status.Run, StandsIn: standsIn})
+	v.Statuses[status.Run], v.Peers[status.Run] = status, &silentPeer{status: status}
+	return v.Peers[status.Run]
+}
