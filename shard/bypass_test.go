@@ -13,6 +13,7 @@ import (
 
 	"github.com/hearsay-gossip/hearsay"
 	"github.com/hearsay-gossip/hearsay/hearsaytest"
+	"github.com/hearsay-gossip/hearsay/internal/lab/testsize"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
@@ -347,6 +348,21 @@ func TestDeletionIsUncertainSoonAfterItsOwnerIsCutOff(t *testing.T) {
 			f.remove(0, key)
 		})
 	}
+}
+
+// A node that is cut off misses only a sample of 16 members at first, which is less than half of these.
+func TestDeletionIsUncertainSoonAfterItsOwnerIsCutOffFromALargeCache(t *testing.T) {
+	testsize.Large(t)
+	withFleet(t, 40, shard.Options[string]{Cache: true, Copies: 1}, func(t *testing.T, f *fleet) {
+		time.Sleep(10 * time.Second) // in its first seconds, a node that is cut off may miss nobody
+		owner := f.homes("k")[0]
+		f.Partition([]int{owner})
+		time.Sleep(noticeTime)
+		wantError(t, f.at(owner).Delete(t.Context(), "k"), shard.ErrUncertain, true)
+		f.Heal()
+		time.Sleep(noticeTime)
+		f.remove(owner, "k")
+	})
 }
 
 // reunite ends a partition, and waits until the map has settled and node 0 misses nobody. The second may take half a second longer.

@@ -143,7 +143,7 @@ func (c *Caller) isMostlyDown() bool {
 }
 
 // isOutnumbered reports whether at least half of the holders of a cache are silent. The view counts only those that are suspected, and a
-// node that is cut off suspects only a few. It misses all of them for half a minute, and then reports that it has no contact.
+// node that is cut off suspects only a few. It misses only a sample of the others, and only for a while, but it has no contact with any.
 func (c *Caller) isOutnumbered() bool {
 	view := c.Roster.View()
 	if !view.IsCache || view.IsOutnumbered {
@@ -153,7 +153,7 @@ func (c *Caller) isOutnumbered() bool {
 	if len(known.Missing) == 0 {
 		return false
 	}
-	isCutOff := known.Cause == hearsay.StaleNoContact
+	isCutOff := known.MetaCause == hearsay.StaleNoContact // in Cause, StaleMinority would hide it
 	silent, reachable := 0, 0
 	for _, status := range view.Absent {
 		if status.Phase.Serves() && slices.Contains(known.Missing, status.ID) {
