@@ -131,8 +131,12 @@ func (c *storyCache) endDoubt() {
 // noticeTime is how long a member may take to notice that it is cut off; see "Invalidation" in docs/reference/maps.md.
 const noticeTime = 5 * time.Second
 
-// forgetUnwitting drops the invalidations that a node has made before it could notice its partition. Its restart may undo those.
+// forgetUnwitting drops the invalidations that a node has made before it could notice its partition. Its restart may undo those, unless
+// they have needed a follower.
 func (c *storyCache) forgetUnwitting(node int, cut time.Time) {
+	if c.copies > 1 {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for key, all := range c.invalidations {

@@ -198,3 +198,15 @@ func BenchmarkLines(b *testing.B) {
 		}
 	})
 }
+
+func FuzzABatchReadsTheSameInPieces(f *testing.F) {
+	f.Add(`{"key":"a","value":"1","etag":"\"x\"","expires":"2030-01-01T00:00:00Z"}` + "\r\n" + listEnd)
+	f.Add(`[{"key":"a","value":{"base64":"Mg=="}}, {"key":"b","value":null}]`)
+	f.Fuzz(func(t *testing.T, text string) {
+		want, wantErr := readAll(strings.NewReader(text))
+		got, err := readAll(iotest.OneByteReader(strings.NewReader(text)))
+		if (err == nil) != (wantErr == nil) || (err == nil && got != want) {
+			t.Errorf("it reads as %q and %v, but byte by byte as %q and %v", want, wantErr, got, err)
+		}
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -81,9 +82,32 @@ func check[T any](t *testing.T, value T, write func(*T, []byte) []byte, read fun
 
 func FuzzDecode(f *testing.F) {
 	f.Add(new(exampleBatch()).AppendTo(nil))
+	f.Add(new(Request{Op: Scan, Targets: []Target{{9, Term{8, 5}}}}).AppendTo(nil))
+	f.Add(new(Response{Dots: "d"}).AppendTo(nil))
 	f.Fuzz(func(_ *testing.T, b []byte) { // must neither panic nor hang
 		ReadRequest(&field.Bytes{Rest: b})
 		ReadResponse(&field.Bytes{Rest: b})
 		ReadBatch(&field.Bytes{Rest: b})
+	})
+}
+
+func FuzzDigest(f *testing.F) {
+	const shards = 16
+	f.Add(new(Digest{Resets: []Reset{{3, Withheld, "n1"}}, Shards: []int{0, 15}, HasMore: true}).Response().Version)
+	f.Fuzz(func(t *testing.T, text string) {
+		d, err := ReadDigest(&Response{Version: text}, shards)
+		if err != nil {
+			return
+		}
+		named := slices.Clone(d.Shards)
+		for _, reset := range d.Resets {
+			named = append(named, reset.Shard)
+		}
+		if slices.ContainsFunc(named, func(shard int) bool { return shard < 0 || shard >= shards }) {
+			t.Errorf("%+v names a shard that does not exist", d)
+		}
+		if again, err := ReadDigest(new(d.Response()), shards); err != nil || !reflect.DeepEqual(again, d) {
+			t.Errorf("%+v has become %+v, %v", d, again, err)
+		}
 	})
 }
