@@ -29,7 +29,7 @@ func (m *Map[V]) Backup(ctx context.Context, w io.Writer) error {
 
 // Restore writes the keys of a file that [Map.Backup] has made, and leaves other keys alone. They expire when they would have, and those
 // that have expired already are skipped. If the file is truncated or damaged, or a write fails, the error says how many keys Restore has
-// written until then. It can be repeated.
+// surely written until then. It can be repeated.
 func (m *Map[V]) Restore(ctx context.Context, r io.Reader) error {
 	written, err := m.writeAll(ctx, func(w *call.Writer, _ message.Expiry) error {
 		return backup.Read(r, func(e message.Entry) error {
@@ -40,7 +40,7 @@ func (m *Map[V]) Restore(ctx context.Context, r io.Reader) error {
 		})
 	})
 	if err != nil {
-		return m.describe("restore", fmt.Errorf("%d keys were written: %w", written, err))
+		return m.describe("restore", fmt.Errorf("at least %d keys were written: %w", written, err))
 	}
 	return nil
 }

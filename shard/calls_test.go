@@ -284,7 +284,7 @@ func TestRestoreOverwritesTheKeysOfTheFile(t *testing.T) {
 		time.Sleep(30 * time.Minute)
 		f.fill(7, "later")
 		err := m.Restore(ctx, bytes.NewReader(file.Bytes()[:file.Len()/2+10_000]))
-		if err == nil || !strings.Contains(err.Error(), "3 keys were written: the backup is truncated") {
+		if err == nil || !strings.Contains(err.Error(), "at least 3 keys were written: the backup is truncated") {
 			t.Errorf("half a file gives %v", err)
 		}
 		if err := m.Restore(ctx, &file); err != nil {

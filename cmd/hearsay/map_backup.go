@@ -136,7 +136,7 @@ func (c *mapRestoreCmd) Run(t *terminal) error {
 	result, err := c.send(t, input, total)
 	switch {
 	case err != nil && result.Keys > 0:
-		return fmt.Errorf("the restore is incomplete after %s; run it again: %w", counted(result.Keys, "key"), err)
+		return incompleteAfter("restore", result.Keys, err)
 	case err != nil:
 		return err
 	case c.Prefix != nil && result == mapWriteResult{}:

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"sync"
 
 	"github.com/hearsay-gossip/hearsay/client"
@@ -46,7 +45,7 @@ func (c *mapDeleteCmd) deleteMany(t *terminal) error {
 	})
 	switch {
 	case err != nil && deleted > 0:
-		return fmt.Errorf("the deletion is incomplete after at least %s; run it again: %w", counted(deleted, "key"), err)
+		return incompleteAfter("deletion", deleted, err)
 	case err != nil:
 		return unanswered(err)
 	}

@@ -58,11 +58,16 @@ func (c *mapImportCmd) Run(t *terminal) error {
 	case isBadLine:
 		return fmt.Errorf("%w; imported %s before it", err, counted(written, "key"))
 	case err != nil && written > 0:
-		return fmt.Errorf("the import is incomplete after at least %s; run it again: %w", counted(written, "key"), err)
+		return incompleteAfter("import", written, err)
 	case err != nil:
 		return unanswered(err)
 	}
 	return mapWriteResult{Keys: written, Expired: read - written}.print(t, "imported", c.JSON)
+}
+
+// incompleteAfter returns the error of a job that has failed after some keys. What err says of its effect holds only for the last request.
+func incompleteAfter(job string, keys int, err error) error {
+	return fmt.Errorf("the %s is incomplete after at least %s, and can be repeated; its last request has failed: %w", job, counted(keys, "key"), err)
 }
 
 func (c *mapImportCmd) open(t *terminal) (io.ReadCloser, error) {
