@@ -104,6 +104,26 @@ func (l *Ledger) NoteView(v *View, nameOf func(member.NodeID) string, now time.T
 	if crashLeavesOne {
 		l.list.Find(others[0].Disk).Alone = true
 	}
+	// A member that is leaving takes no more writes. One that serves alone meanwhile may be stopping too by the time of NoteStop.
+	if working, _ := workingDisks(v); v.Self.Phase >= place.Leaving && len(working) == 1 {
+		if last := l.list.Find(working[0]); last != nil {
+			last.Alone = true
+		}
+	}
+}
+
+// workingDisks returns the working disks of the members that serve and are not stopping, and whether there is any such member.
+func workingDisks(v *View) (working []uint64, goesOn bool) {
+	for _, status := range v.Statuses { //purity:ok the disks are used only if there is one
+		if status.Phase != place.Serving {
+			continue
+		}
+		goesOn = true
+		if status.Disk != 0 && status.Health == place.Working {
+			working = append(working, status.Disk)
+		}
+	}
+	return working, goesOn
 }
 
 // notePresent adds or renews the entry of a reachable member. A renewed entry loses all marks but Alone.
@@ -174,17 +194,7 @@ func (l *Ledger) withAbsentBehind(v *View) holders.List {
 // If members go on without any working disk, they cannot save who joins them later. Any holder may then get a later state, even one that is
 // absent now. NoteStop returns them all in that case, and the driver must pass them to [Shard.NoteHolders] for each shard.
 func (l *Ledger) NoteStop(v *View) (mayGetMore []uint64) {
-	var working []uint64
-	goesOn := false
-	for _, status := range v.Statuses { //purity:ok the disks are used only if there is one
-		if status.Phase != place.Serving {
-			continue
-		}
-		goesOn = true
-		if status.Disk != 0 && status.Health == place.Working {
-			working = append(working, status.Disk)
-		}
-	}
+	working, goesOn := workingDisks(v)
 	goesOnWithoutDisks := goesOn && len(working) == 0
 	for i := range l.list {
 		h := &l.list[i]

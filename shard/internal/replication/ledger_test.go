@@ -36,3 +36,21 @@ func TestAnyHolderMayWriteAloneIfOnlyAMemberWithoutADiskGoesOn(t *testing.T) {
 		t.Errorf("the holders are %+v, of which %v may get more", got, mayGetMore)
 	}
 }
+
+func TestALeavingMemberRemembersWhoHasServedAloneMeanwhile(t *testing.T) {
+	var l Ledger
+	v := viewOf(2)
+	v.Self.Phase = place.Leaving
+	v.Peers = map[uint64]Peer{2: &silentPeer{}, 3: &silentPeer{}}
+	for _, phase := range []place.Phase{place.Serving, place.Leaving} {
+		v.Statuses = map[uint64]place.Status{
+			2: {Run: 2, ID: member.NodeID{2}, Disk: 2, Phase: phase},
+			3: {Run: 3, ID: member.NodeID{3}, Disk: 3, Phase: place.Leaving},
+		}
+		l.NoteView(v, bareEnv{}.NameOf, time.Time{})
+	}
+	l.NoteStop(v)
+	if got := l.Holders(); !got.Find(2).Alone || got.Find(3).Alone {
+		t.Errorf("the holders are %+v", got)
+	}
+}
