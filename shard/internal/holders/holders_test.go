@@ -45,7 +45,9 @@ func TestTwoViewsOfAHolderMergeAlikeInEitherOrder(t *testing.T) {
 		"one has gone on without it":  {Holder{Behind: true}, Holder{}, Holder{}},
 		"one has not seen it":         {Holder{Unseen: true}, Holder{}, Holder{}},
 		"both agree":                  {Holder{Behind: true, Unseen: true}, Holder{Behind: true, Unseen: true}, Holder{Behind: true, Unseen: true}},
-		"it has returned since":       {Holder{Epoch: 1, GivenUp: true, Alone: true}, Holder{Epoch: 2}, Holder{Epoch: 2}},
+		"it has returned since":       {Holder{Epoch: 1, GivenUp: true, Zone: "a"}, Holder{Epoch: 2, Zone: "b"}, Holder{Epoch: 2, Zone: "b"}},
+		"an earlier run was alone":    {Holder{Epoch: 1, Alone: true}, Holder{Epoch: 2}, Holder{Epoch: 2, Alone: true}},
+		"one has only read its fact":  {Holder{Epoch: 1}, Holder{Epoch: 2, Behind: true, Unseen: true}, Holder{Epoch: 2}},
 	} {
 		for _, views := range [][]List{{{c.one}, {c.other}}, {{c.other}, {c.one}}} {
 			if got := Absent(nil, views...); !slices.Equal(got, List{c.want}) {
