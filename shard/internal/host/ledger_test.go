@@ -53,7 +53,7 @@ func TestTheLedgerMarksAHolderThatMayHaveWrittenAlone(t *testing.T) {
 		h.wantMarks(t, "when that has its shards", holder{Disk: 2}, holder{Disk: 3})
 		pair := h.see(3)
 		h.ledger.goOn(three)
-		h.wantMarks(t, "when one has just gone", holder{Disk: 2}, holder{Disk: 3})
+		h.wantMarks(t, "when one has just gone", holder{Disk: 2}, holder{Disk: 3, Alone: true})
 		h.ledger.goOn(pair)
 		h.wantMarks(t, "when the map has gone on without it", holder{Disk: 2, Behind: true}, holder{Disk: 3, Alone: true})
 		if resting := h.ledger.resting(); len(resting) != 1 || !h.ledger.awaitsAny() {

@@ -98,32 +98,53 @@ func (l *Ledger) NoteView(v *View, nameOf func(member.NodeID) string, now time.T
 			l.noteAbsent(h.Disk, now)
 		}
 	}
-	// If this member crashes, the only other holder goes on alone. A member that stops decides that in NoteStop.
-	others := l.list.Where(func(h holders.Holder) bool { return !h.Behind })
-	crashLeavesOne := len(others) == 1 && v.Self.Phase < place.Draining
+	// If this member crashes, the only other holder that is left goes on alone. A member that stops decides that in NoteStop.
+	left := l.list.Where(l.mayGoOn)
+	crashLeavesOne := len(left) == 1 && !l.isAbsent(left[0]) && v.Self.Phase < place.Draining
 	if crashLeavesOne {
-		l.list.Find(others[0].Disk).Alone = true
+		l.markAlone(left[0].Disk)
 	}
 	// A member that is leaving takes no more writes. One that serves alone meanwhile may be stopping too by the time of NoteStop.
-	if working, _ := workingDisks(v); v.Self.Phase >= place.Leaving && len(working) == 1 {
-		if last := l.list.Find(working[0]); last != nil {
-			last.Alone = true
+	// That includes a member whose disk is slow, since the disk may recover before this member hears of it.
+	if next := successorsIn(v); v.Self.Phase >= place.Leaving && len(next.working) <= 1 {
+		l.markAlone(next.all...)
+	}
+}
+
+// mayGoOn reports whether a holder may be among those that serve after this member. One that is behind is not, and neither is one that
+// this run has seen go.
+func (l *Ledger) mayGoOn(h holders.Holder) bool { return !h.Behind && (h.Unseen || !l.isAbsent(h)) }
+
+// markAlone marks the holders of some disks as alone.
+func (l *Ledger) markAlone(disks ...uint64) {
+	for _, disk := range disks {
+		if h := l.list.Find(disk); h != nil {
+			h.Alone = true
 		}
 	}
 }
 
-// workingDisks returns the working disks of the members that serve and are not stopping, and whether there is any such member.
-func workingDisks(v *View) (working []uint64, goesOn bool) {
-	for _, status := range v.Statuses { //purity:ok the disks are used only if there is one
+// successors describes the members that serve and are not stopping.
+type successors struct {
+	members      int
+	all, working []uint64 // their disks, in no order
+}
+
+func successorsIn(v *View) (s successors) {
+	for _, status := range v.Statuses { //purity:ok the order of the disks does not matter
 		if status.Phase != place.Serving {
 			continue
 		}
-		goesOn = true
-		if status.Disk != 0 && status.Health == place.Working {
-			working = append(working, status.Disk)
+		s.members++
+		if status.Disk == 0 {
+			continue
+		}
+		s.all = append(s.all, status.Disk)
+		if status.Health == place.Working {
+			s.working = append(s.working, status.Disk)
 		}
 	}
-	return working, goesOn
+	return s
 }
 
 // notePresent adds or renews the entry of a reachable member. A renewed entry loses all marks but Alone.
@@ -194,17 +215,14 @@ func (l *Ledger) withAbsentBehind(v *View) holders.List {
 // If members go on without any working disk, they cannot save who joins them later. Any holder may then get a later state, even one that is
 // absent now. NoteStop returns them all in that case, and the driver must pass them to [Shard.NoteHolders] for each shard.
 func (l *Ledger) NoteStop(v *View) (mayGetMore []uint64) {
-	working, goesOn := workingDisks(v)
-	goesOnWithoutDisks := goesOn && len(working) == 0
-	for i := range l.list {
-		h := &l.list[i]
-		switch {
-		case len(working) == 1 && h.Disk == working[0]:
-			h.Alone = true
-		case goesOnWithoutDisks && h.IsAwaited():
-			h.Alone = true
+	switch next := successorsIn(v); {
+	case len(next.working) == 1:
+		l.markAlone(next.working...)
+	case len(next.working) == 0 && next.members > 0:
+		for _, h := range l.list.Where(holders.Holder.IsAwaited) {
 			mayGetMore = append(mayGetMore, h.Disk)
 		}
+		l.markAlone(mayGetMore...)
 	}
 	return mayGetMore
 }

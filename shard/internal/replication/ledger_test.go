@@ -37,20 +37,42 @@ func TestAnyHolderMayWriteAloneIfOnlyAMemberWithoutADiskGoesOn(t *testing.T) {
 	}
 }
 
-func TestALeavingMemberRemembersWhoHasServedAloneMeanwhile(t *testing.T) {
-	var l Ledger
+// notePeers shows a ledger a view with some other members. Each has its disk's number as its run and its ID.
+func (l *Ledger) notePeers(own place.Phase, peers ...place.Status) *View {
 	v := viewOf(2)
-	v.Self.Phase = place.Leaving
-	v.Peers = map[uint64]Peer{2: &silentPeer{}, 3: &silentPeer{}}
-	for _, phase := range []place.Phase{place.Serving, place.Leaving} {
-		v.Statuses = map[uint64]place.Status{
-			2: {Run: 2, ID: member.NodeID{2}, Disk: 2, Phase: phase},
-			3: {Run: 3, ID: member.NodeID{3}, Disk: 3, Phase: place.Leaving},
-		}
-		l.NoteView(v, bareEnv{}.NameOf, time.Time{})
+	v.Self.Phase, v.Statuses, v.Peers = own, map[uint64]place.Status{}, map[uint64]Peer{}
+	for _, status := range peers {
+		status.Run, status.ID = status.Disk, member.NodeID{byte(status.Disk)}
+		v.Statuses[status.Run], v.Peers[status.Run] = status, &silentPeer{}
 	}
-	l.NoteStop(v)
-	if got := l.Holders(); !got.Find(2).Alone || got.Find(3).Alone {
+	l.NoteView(v, bareEnv{}.NameOf, time.Time{})
+	return v
+}
+
+func TestALeavingMemberRemembersWhoHasServedAloneMeanwhile(t *testing.T) {
+	for _, health := range []place.Health{place.Working, place.Slow} {
+		var l Ledger
+		leaving := place.Status{Disk: 3, Phase: place.Leaving}
+		l.notePeers(place.Leaving, place.Status{Disk: 2, Phase: place.Serving, Health: health}, leaving)
+		l.NoteStop(l.notePeers(place.Leaving, place.Status{Disk: 2, Phase: place.Leaving}, leaving))
+		if got := l.Holders(); !got.Find(2).Alone || got.Find(3).Alone {
+			t.Errorf("with a disk of the health %d, the holders are %+v", health, got)
+		}
+	}
+}
+
+func TestTheLastOtherHolderIsMarkedAsSoonAsTheRestHaveGone(t *testing.T) {
+	var l Ledger
+	two, three := place.Status{Disk: 2, Phase: place.Serving}, place.Status{Disk: 3, Phase: place.Serving}
+	l.Restore(holders.List{{Disk: 2, ID: member.NodeID{2}}, {Disk: 3, ID: member.NodeID{3}}}, holders.Holder{}, time.Time{})
+	for _, peers := range [][]place.Status{{two}, {}, {two, three}} { // as after a stop of all
+		l.notePeers(place.Serving, peers...)
+		if got := l.Holders(); got.Find(2).Alone || got.Find(3).Alone {
+			t.Fatalf("beside %d members that are back, the holders are %+v", len(peers), got)
+		}
+	}
+	l.notePeers(place.Serving, three)
+	if got := l.Holders(); got.Find(2).Alone || !got.Find(3).Alone {
 		t.Errorf("the holders are %+v", got)
 	}
 }
