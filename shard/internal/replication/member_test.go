@@ -236,6 +236,8 @@ func (n *node) updateLink(o *other) (hasChanged bool) {
 	}
 	if isReachable && o.link == nil {
 		o.link, hasChanged = &link{from: n, to: o.node}, true
+		// The other may have sent changes while this member doubted it.
+		o.link.announceSync()
 		if back := o.node.linkTo(n); back != nil { // as a new connection does
 			back.announced = 0
 			back.announceSync()
