@@ -91,3 +91,40 @@ func TestInvalidationOutlastsASingleCrash(t *testing.T) {
 		})
 	}
 }
+
+func TestInvalidationOutlastsTheMembersThatHaveAcknowledgedIt(t *testing.T) {
+	db := newSource("old", 0)
+	withFleet(t, 5, db.cache(3), func(t *testing.T, f *fleet) {
+		key := f.keyAt(0)
+		f.expect(0, key, "old")
+		synctest.Sleep(time.Second) // until the third copy has it
+		homes := f.homes(key)
+		f.Partition(homes[:2])
+		db.value.Store("new")
+		f.remove(homes[0], key) // before any member has noticed the partition
+		together(homes[:2], f.Crash)
+		synctest.Sleep(30 * time.Second)
+		for _, i := range f.Running() {
+			f.expect(i, key, "new")
+		}
+	})
+}
+
+func TestCacheKeepsItsKeysIfOneMemberIsCutOff(t *testing.T) {
+	withFleet(t, 3, shard.Options[string]{Cache: true}, func(t *testing.T, f *fleet) {
+		keys := []string{f.keyAt(0), f.keyAt(1), f.keyAt(2)}
+		for _, key := range keys {
+			f.put(0, key, "v")
+		}
+		synctest.Sleep(time.Second) // until all copies have them
+		for _, change := range []func(){func() { f.Partition([]int{0}) }, f.Heal} {
+			change()
+			synctest.Sleep(2 * time.Minute)
+			for _, i := range f.Running() {
+				for _, key := range keys {
+					f.expect(i, key, "v")
+				}
+			}
+		}
+	})
+}

@@ -190,7 +190,7 @@ func (c *Claim) TakeOver(isFull bool) Verdict {
 	}
 	if verdict != Waiting {
 		if r.view.IsCache {
-			c.dropIfForked()
+			c.dropIfStale()
 		}
 		for peer := range c.promises {
 			if c.Needs(peer) {
@@ -210,21 +210,6 @@ func (c *Claim) TakeOver(isFull bool) Verdict {
 
 // End ends the claim, so that the next round can begin.
 func (c *Claim) End() { c.shard.claim = nil }
-
-// dropIfForked empties a shard of a cache unless one copy includes all others. Two primaries have then changed it, and either may have
-// missed an invalidation. The empty copy has seen all their changes, so it replaces every other.
-func (c *Claim) dropIfForked() {
-	s, empty := c.shard, replica.New()
-	empty.Seen.Add(s.copy.Seen)
-	for _, p := range c.promises {
-		empty.Seen.Add(p.Seen)
-	}
-	includesAll := func(p message.Promise) bool { return p.Seen.Includes(empty.Seen) }
-	if s.copy.Seen.Includes(empty.Seen) || slices.ContainsFunc(c.promises, includesAll) {
-		return
-	}
-	s.install(empty, holders.Note{Complete: true})
-}
 
 // rescue writes those values of a damaged copy again that no other member has seen. It is for a shard that has lost writes, where an
 // outdated value is better than none. A present value that the damaged copy has not seen stays beside it, as a concurrent one.

@@ -16,6 +16,7 @@
 //	claim.go    how a member becomes the primary
 //	verdict.go  whether the copies that a claim has found are complete
 //	vanish.go   whether they are, when the primary and a follower have vanished together
+//	cache.go    when a claimant empties a shard of a cache
 //	ledger.go   which other members have files, and which of them may have more
 //	release.go  when a member may discard its copy
 //

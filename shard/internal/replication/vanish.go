@@ -29,7 +29,9 @@ const (
 func (s *Shard) noteHomes() {
 	homes := s.view.Homes[s.id]
 	hasDisk := func(home place.Home) bool { return s.view.Statuses[home.Run].Disk != 0 }
-	if !slices.ContainsFunc(homes, hasDisk) { // what crashed members had in memory never returns
+	// What crashed members had in memory never returns, so only a cache asks who they were; see [Claim.mayLackDeletions].
+	isNeeded := s.view.IsCache || slices.ContainsFunc(homes, hasDisk)
+	if !isNeeded || len(homes) == 0 {
 		return
 	}
 	s.recent.Primaries = with(s.recent.Primaries, homes[0].Run)
@@ -102,10 +104,7 @@ func (c *Claim) findGap() (all gap) {
 
 // vanished returns those of a survivor's recent homes that have not answered, if they may have committed writes among themselves.
 func (r *Round) vanished(recent message.Recent, survivor *place.Status) holders.List {
-	isGone := func(run uint64) bool {
-		_, isPresent := r.view.Statuses[run]
-		return !isPresent
-	}
+	isGone := func(run uint64) bool { return !r.view.isPresent(run) }
 	if !slices.ContainsFunc(recent.Primaries, isGone) { // a primary has all its writes
 		return nil
 	}

@@ -62,5 +62,11 @@ func NewView(before *View, m Members) *View {
 	return v
 }
 
+// isPresent reports whether a run is this member's, or a reachable one.
+func (v *View) isPresent(run uint64) bool {
+	_, is := v.Statuses[run]
+	return is
+}
+
 // peerRuns returns the runs of the peers in order.
 func (v *View) peerRuns() []uint64 { return slices.Sorted(maps.Keys(v.Peers)) }
