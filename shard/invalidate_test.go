@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hearsay-gossip/hearsay/hearsaytest"
 	"github.com/hearsay-gossip/hearsay/shard"
 )
 
@@ -93,38 +94,69 @@ func TestInvalidationOutlastsASingleCrash(t *testing.T) {
 }
 
 func TestInvalidationOutlastsTheMembersThatHaveAcknowledgedIt(t *testing.T) {
-	db := newSource("old", 0)
-	withFleet(t, 5, db.cache(3), func(t *testing.T, f *fleet) {
-		key := f.keyAt(0)
-		f.expect(0, key, "old")
-		synctest.Sleep(time.Second) // until the third copy has it
-		homes := f.homes(key)
-		f.Partition(homes[:2])
-		db.value.Store("new")
-		f.remove(homes[0], key) // before any member has noticed the partition
-		together(homes[:2], f.Crash)
-		synctest.Sleep(30 * time.Second)
-		for _, i := range f.Running() {
-			f.expect(i, key, "new")
-		}
-	})
+	for name, c := range map[string]struct {
+		members  int
+		restarts bool
+	}{
+		"two of five stay away":      {5, false},
+		"two of five are restarted":  {5, true},
+		"two of four are restarted":  {4, true},
+		"two of three are restarted": {3, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			db := newSource("old", 0)
+			withFleet(t, c.members, db.cache(3), func(t *testing.T, f *fleet) {
+				const key = "k"
+				f.expect(0, key, "old")
+				synctest.Sleep(time.Second) // until the third copy has it
+				lost := f.homes(key)[:2]
+				f.Partition(lost)
+				db.value.Store("new")
+				f.remove(lost[0], key) // before any member has noticed the partition
+				together(lost, f.Crash)
+				if c.restarts {
+					synctest.Sleep(time.Minute)
+					f.Heal()
+					f.Start(lost[0])
+					f.Start(lost[1])
+					f.settle()
+				} else {
+					synctest.Sleep(11 * time.Minute) // until the others no longer suspect a partition
+				}
+				for _, i := range f.Running() {
+					f.expect(i, key, "new")
+				}
+			})
+		})
+	}
 }
 
-func TestCacheKeepsItsKeysIfOneMemberIsCutOff(t *testing.T) {
-	withFleet(t, 3, shard.Options[string]{Cache: true}, func(t *testing.T, f *fleet) {
-		keys := []string{f.keyAt(0), f.keyAt(1), f.keyAt(2)}
-		for _, key := range keys {
-			f.put(0, key, "v")
-		}
-		synctest.Sleep(time.Second) // until all copies have them
-		for _, change := range []func(){func() { f.Partition([]int{0}) }, f.Heal} {
-			change()
+func TestCacheKeepsItsKeysIfNoDeletionCanBeLost(t *testing.T) {
+	cutOff := func(side ...int) func(*fleet) {
+		return func(f *fleet) {
+			f.Partition(side)
 			synctest.Sleep(2 * time.Minute)
-			for _, i := range f.Running() {
-				for _, key := range keys {
-					f.expect(i, key, "v")
-				}
-			}
+			f.Heal()
 		}
-	})
+	}
+	for name, c := range map[string]struct {
+		members, zones int
+		fault          func(*fleet)
+	}{
+		"one member is cut off":    {3, 1, cutOff(0)},
+		"two halves are separated": {4, 1, cutOff(0, 1)},
+		"a small zone is cut off":  {5, 2, cutOff(1, 3)},
+		"a zone crashes":           {4, 2, func(f *fleet) { together([]int{0, 2}, f.Crash) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := hearsaytest.Options{Nodes: c.members, Config: zoned(c.zones)}
+			withCluster(t, cluster, shard.Options[string]{Cache: true}, func(_ *testing.T, f *fleet) {
+				f.fill(40, "v")
+				synctest.Sleep(time.Second) // until all copies have them
+				c.fault(f)
+				synctest.Sleep(2 * time.Minute)
+				f.expectFilled(40, "v")
+			})
+		})
+	}
 }

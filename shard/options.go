@@ -98,9 +98,9 @@ type Options[V any] struct {
 	// the directory does not outlive its process, since the others would wait for it. Files from earlier runs are set aside.
 	InMemory bool
 	// Cache says that the data can be made again. It implies InMemory. While all members say so, a full map evicts the keys that were used
-	// least, and the keys of a lost member are missing. So that no invalidation is lost, all keys of a shard are dropped if both sides of a
-	// partition have written to it, or if its owner and a follower are lost together. [Map.Close] never returns [ErrLastCopy], and a start
-	// does not wait for other members.
+	// least, and a key without a copy is missing. So that no invalidation is lost, all keys of a shard are dropped if both sides of a
+	// partition have written to it, or if its owner and another holder are lost for good. [Map.Close] never returns [ErrLastCopy], and
+	// a start does not wait for other members.
 	//
 	// While at least half of the members are silent, and not proven to have crashed, a deletion takes effect at the others, and fails with
 	// [ErrUncertain]. The silent members would keep the key if this side were restarted before it meets them, so repeat the deletion later.

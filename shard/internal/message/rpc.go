@@ -44,6 +44,8 @@ type Recent struct {
 	Primaries []uint64 // runs
 	// NeedsSnapshot is set if the member has told a primary so. Writes have not waited for it since, whatever its zone.
 	NeedsSnapshot bool `json:",omitzero"`
+	// Zones has the zones of a cache's holders. For other maps, the lists of holders have them.
+	Zones map[uint64]string `json:",omitempty"`
 }
 
 // Offer proposes that a member follows a shard.

@@ -189,17 +189,21 @@ func (c *Claim) TakeOver(isFull bool) Verdict {
 		return Failed
 	}
 	if verdict != Waiting {
+		var doubt message.Recent
 		if r.view.IsCache {
-			c.dropIfStale()
+			doubt = c.dropIfStale()
+		} else if verdict == Doubtful {
+			doubt = c.gap.asDoubt()
 		}
 		for peer := range c.promises {
 			if c.Needs(peer) {
 				return MustCollect
 			}
 		}
+		s.forgetFormerHomes()
+		s.doubt = doubt
 	}
 	salvage := s.salvage
-	s.noteGap(c.gap, verdict)
 	s.becomePrimary(c, verdict, awaits)
 	if verdict == Partial && salvage != nil {
 		s.primary.rescue(salvage)

@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"maps"
 	"slices"
 	"testing"
 
@@ -264,37 +263,6 @@ func TestACacheIsEmptiedIfTwoPrimariesHaveChangedIt(t *testing.T) {
 		put(a.copy, "other")
 		if got := a.finish(); got != c.want || a.copy.Len() != c.keys {
 			t.Errorf("%s: the verdict is %d, and the copy has %d keys", name, got, a.copy.Len())
-		}
-	}
-}
-
-func TestACacheIsEmptiedIfAPrimaryAndAFollowerHaveVanishedTogether(t *testing.T) {
-	homes := func(runs ...uint64) message.Recent { return message.Recent{Holders: runs, Primaries: runs[:1]} }
-	for name, c := range map[string]struct {
-		own, theirs message.Recent // of the runs 1 and 2; the peer has no copy without any
-		silent      int
-		keys        int
-	}{
-		"only the primary is gone":  {own: homes(3, 1, 2), silent: 1, keys: 1},
-		"only followers are gone":   {own: homes(2, 3, 4, 1), silent: 2, keys: 1},
-		"both have crashed":         {own: homes(3, 4, 1)},
-		"both are on an equal side": {own: homes(3, 4, 1), silent: 2},
-		"both are on a larger side": {own: homes(3, 4, 1), silent: 3, keys: 1},
-		"two copies have lost them": {own: homes(3, 4, 1), theirs: homes(3, 4, 2)},
-		"the peer has caught up":    {own: homes(3, 4, 1), theirs: homes(4, 2, 1), keys: 1},
-		"this member has caught up": {own: homes(4, 2, 1), theirs: homes(3, 4, 2), keys: 1},
-	} {
-		a := claimant(t)
-		put(a.copy, "k")
-		before := maps.Clone(a.copy.Seen)
-		a.complete, a.note.Complete, a.recent = true, true, c.own
-		a.view.IsCache, a.view.Statuses, a.view.Absent = true, map[uint64]place.Status{1: {}, 2: {}}, make([]place.Status, c.silent)
-		a.promise().Complete, a.promise().Recent = len(c.theirs.Holders) > 0, c.theirs
-		if got := a.finish(); got != Whole || a.copy.Len() != c.keys {
-			t.Errorf("%s: the verdict is %d, and the copy has %d keys", name, got, a.copy.Len())
-		}
-		if c.keys == 0 && before.Includes(a.copy.Seen) {
-			t.Errorf("%s: a follower would take its old copy for the empty one", name)
 		}
 	}
 }

@@ -205,7 +205,7 @@ func (s *Shard) SetView(v *View) {
 	case s.primary == nil:
 	case !s.IsOwn():
 		s.StepDown()
-	case s.primary.isWaiting, len(s.primary.silent) > 0: // a new claim may find what the copy lacks, or that nobody has it
+	case s.primary.isWaiting, s.IsDoubted(): // a new claim may find what the copy lacks, or that nobody has it
 		s.StepDown()
 	default:
 		s.primary.reconfigure()

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/hearsay-gossip/hearsay/shard/internal/holders"
@@ -29,14 +30,23 @@ const (
 func (s *Shard) noteHomes() {
 	homes := s.view.Homes[s.id]
 	hasDisk := func(home place.Home) bool { return s.view.Statuses[home.Run].Disk != 0 }
-	// What crashed members had in memory never returns, so only a cache asks who they were; see [Claim.mayLackDeletions].
+	// What crashed members had in memory never returns, so only a cache asks who they were; see cache.go.
 	isNeeded := s.view.IsCache || slices.ContainsFunc(homes, hasDisk)
 	if !isNeeded || len(homes) == 0 {
 		return
 	}
 	s.recent.Primaries = with(s.recent.Primaries, homes[0].Run)
+	zones := map[uint64]string{} // a message may still hold the old map
 	for _, home := range homes {
-		s.recent.Holders = with(s.recent.Holders, s.view.Statuses[home.Run].Holder())
+		status := s.view.Statuses[home.Run]
+		s.recent.Holders = with(s.recent.Holders, status.Holder())
+		if s.view.IsCache && status.Zone != "" {
+			zones[home.Run] = status.Zone
+		}
+	}
+	if len(zones) > 0 {
+		maps.Copy(zones, s.recent.Zones)
+		s.recent.Zones = zones
 	}
 }
 
@@ -109,6 +119,9 @@ func (r *Round) vanished(recent message.Recent, survivor *place.Status) holders.
 		return nil
 	}
 	absent := r.absent.Where(func(h holders.Holder) bool { return slices.Contains(recent.Holders, h.Disk) })
+	if r.view.IsCache {
+		absent = r.view.goneAmong(recent)
+	}
 	// A commit needs two disks, so a single absent holder hides no write, unless it was the only one.
 	mayHaveCommitted := len(absent) >= 2 || (len(absent) == 1 && len(recent.Holders) == 1)
 	if !mayHaveCommitted {
@@ -142,17 +155,11 @@ func (s *Shard) judgeGap(vanished holders.List) (_ Verdict, awaits string) {
 	return Doubtful, namesOf(vanished)
 }
 
-// noteGap has a new primary remember the gap in spite of which it serves, or forget an earlier one.
-func (s *Shard) noteGap(g gap, v Verdict) {
-	if v == Waiting {
-		return
+// asDoubt returns what a primary must remember if it serves in spite of the gap.
+func (g gap) asDoubt() message.Recent {
+	doubt := message.Recent{Primaries: g.primaries}
+	for _, h := range g.vanished {
+		doubt.Holders = append(doubt.Holders, h.Disk)
 	}
-	s.forgetFormerHomes()
-	s.doubt = message.Recent{}
-	if v == Doubtful {
-		s.doubt.Primaries = g.primaries
-		for _, h := range g.vanished {
-			s.doubt.Holders = append(s.doubt.Holders, h.Disk)
-		}
-	}
+	return doubt
 }
