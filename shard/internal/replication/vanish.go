@@ -36,6 +36,9 @@ func (s *Shard) noteHomes() {
 		return
 	}
 	s.recent.Primaries = with(s.recent.Primaries, homes[0].Run)
+	if !slices.ContainsFunc(homes, func(home place.Home) bool { return home.Run == s.view.Self.Run }) {
+		s.recent.WasLeftOut = true
+	}
 	zones := map[uint64]string{} // a message may still hold the old map
 	for _, home := range homes {
 		status := s.view.Statuses[home.Run]
@@ -122,8 +125,9 @@ func (r *Round) vanished(recent message.Recent, survivor *place.Status) holders.
 	if r.view.IsCache {
 		absent = r.view.goneAmong(recent)
 	}
-	// A commit needs two disks, so a single absent holder hides no write, unless it was the only one.
-	mayHaveCommitted := len(absent) >= 2 || (len(absent) == 1 && len(recent.Holders) == 1)
+	// A commit needs two disks, so a single absent holder hides no write, unless it may have been the only home.
+	mayHaveBeenAlone := recent.WasLeftOut || len(recent.Holders) == 1
+	mayHaveCommitted := len(absent) >= 2 || (len(absent) == 1 && mayHaveBeenAlone)
 	if !mayHaveCommitted {
 		return nil
 	}
@@ -131,8 +135,8 @@ func (r *Round) vanished(recent message.Recent, survivor *place.Status) holders.
 	// That does not hold while that home waits for a snapshot.
 	zone := absent[0].Zone
 	areInOneZone := !slices.ContainsFunc(absent, func(h holders.Holder) bool { return h.Zone != zone })
-	isHomeInOtherZone := survivor.Zone != zone && slices.Contains(recent.Holders, survivor.Holder())
-	if areInOneZone && isHomeInOtherZone && !recent.NeedsSnapshot {
+	hasStayedHome := !recent.WasLeftOut && slices.Contains(recent.Holders, survivor.Holder())
+	if areInOneZone && survivor.Zone != zone && hasStayedHome && !recent.NeedsSnapshot {
 		return nil
 	}
 	return absent

@@ -48,6 +48,37 @@ func TestASurvivorWaitsOnlyForHoldersThatMayHaveCommittedWithoutIt(t *testing.T)
 	}
 }
 
+// A member that is leaving keeps its live copy, but gets no more changes.
+func TestAFormerHomeWaitsForAPrimaryThatHasGoneOnWithoutIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		zone    string // of the survivor
+		layouts [][]uint64
+		want    Verdict
+	}{
+		"it has stayed a home":               {"", [][]uint64{{1, 2}, {2, 1}}, Whole},
+		"the primary has been alone":         {"", [][]uint64{{1, 2}, {2}}, Waiting},
+		"a member has joined that primary":   {"", [][]uint64{{1, 2}, {2}, {2, 4}}, Waiting},
+		"it has stayed a home in its zone":   {"b", [][]uint64{{2, 3, 1}}, Whole},
+		"another zone has gone on by itself": {"b", [][]uint64{{2, 3, 1}, {2, 3}}, Waiting},
+	} {
+		a := survivor(t)
+		last := a.view
+		last.Self.Zone, a.recent = c.zone, message.Recent{}
+		for _, homes := range c.layouts {
+			a.view = viewOf(1)
+			a.view.Homes[0] = nil
+			for _, run := range homes {
+				a.view.addHome(place.Status{Run: run, Disk: run}, false)
+			}
+			a.noteHomes()
+		}
+		a.view = last
+		if got := a.finish(); got != c.want {
+			t.Errorf("%s: the verdict is %d, want %d", name, got, c.want)
+		}
+	}
+}
+
 func TestADoubtEndsWhenTheSilentHoldersAreBack(t *testing.T) {
 	a := survivor(t)
 	a.doubtFormerHomes()
