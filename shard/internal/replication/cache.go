@@ -25,9 +25,7 @@ func (c *Claim) dropIfStale() (doubt message.Recent) {
 	for _, p := range c.promises {
 		empty.Seen.Add(p.Seen)
 	}
-	if c.hasLiveCopy() {
-		doubt = c.findGap().asDoubt()
-	}
+	doubt = c.gap.asDoubt()
 	mayReturn := func(absent place.Status) bool { return slices.Contains(doubt.Holders, absent.Run) }
 	isFinal := len(doubt.Holders) > 0 && !slices.ContainsFunc(c.round.view.Absent, mayReturn)
 	if !isFinal && !c.isForked(empty.Seen) {

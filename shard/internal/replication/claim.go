@@ -180,12 +180,11 @@ func (c *Claim) TakeOver(isFull bool) Verdict {
 	if !c.stands() || !s.IsOwn() {
 		return Failed
 	}
-	haveMembersChanged := s.view.Layout != r.view.Layout
-	if haveMembersChanged && !c.hasLiveCopy() { // a member that was not asked may have the shard
-		return Failed
-	}
 	verdict, awaits := c.judge(isFull)
-	if verdict == Failed {
+	// If the claim misses anything, a member that was not asked may have it.
+	haveMembersChanged := s.view.Layout != r.view.Layout
+	missesNothing := verdict == Whole && c.hasLiveCopy() && c.gap.isEmpty()
+	if verdict == Failed || (haveMembersChanged && !missesNothing) {
 		return Failed
 	}
 	if verdict != Waiting {

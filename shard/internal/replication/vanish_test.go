@@ -79,6 +79,26 @@ func TestAFormerHomeWaitsForAPrimaryThatHasGoneOnWithoutIt(t *testing.T) {
 	}
 }
 
+// A primary looks for absent members again only at the next change of the layout, which may never come.
+func TestAClaimThatMissesMembersFailsIfTheLayoutHasChangedMeanwhile(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*attempt)
+		want   Verdict
+	}{
+		"it misses nobody":           {func(a *attempt) { a.recent = message.Recent{} }, Whole},
+		"they have stopped":          {func(*attempt) {}, Failed},
+		"they are silent":            {func(a *attempt) { a.env = silence{bareEnv{t}} }, Failed},
+		"they are silent in a cache": {func(a *attempt) { a.view.IsCache, a.view.Absent = true, []place.Status{{Run: 2}} }, Failed},
+	} {
+		a := survivor(t)
+		c.change(a)
+		a.SetView(viewOf(1))
+		if got := a.finish(); got != c.want {
+			t.Errorf("%s: the verdict is %d, want %d", name, got, c.want)
+		}
+	}
+}
+
 func TestADoubtEndsWhenTheSilentHoldersAreBack(t *testing.T) {
 	a := survivor(t)
 	a.doubtFormerHomes()

@@ -30,6 +30,9 @@ func (c *Claim) hasLiveCopy() bool {
 
 // judge decides whether the copies of the reachable members have every acknowledged write. If not, it also names the awaited members.
 func (c *Claim) judge(isFull bool) (_ Verdict, awaits string) {
+	if c.hasLiveCopy() {
+		c.gap = c.findGap()
+	}
 	if c.round.view.IsCache { // a missing key is never wrong
 		return Whole, ""
 	}
@@ -37,8 +40,7 @@ func (c *Claim) judge(isFull bool) (_ Verdict, awaits string) {
 		if isFull && c.isKeptElsewhere() {
 			return Waiting, "a member that has stopped, since the others have no room for its keys"
 		}
-		c.gap = c.findGap()
-		if len(c.gap.vanished) > 0 {
+		if !c.gap.isEmpty() {
 			return c.shard.judgeGap(c.gap.vanished)
 		}
 		return Whole, ""
