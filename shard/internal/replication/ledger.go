@@ -72,12 +72,13 @@ func (l *Ledger) Restore(saved holders.List, former holders.Holder, now time.Tim
 	l.list = saved
 }
 
-// Adopt adds absent holders that this member has only heard of, so that it can name them, and tell when they are given up. ownDisk is
-// the number of its own files.
+// Adopt adds what this member has heard of absent holders, so that it can name them, tell when they are given up, and judge copies when
+// its informant has gone. ownDisk is the number of its own files.
 func (l *Ledger) Adopt(absent holders.List, ownDisk uint64, now time.Time) {
 	for _, h := range absent {
-		if l.list.Find(h.Disk) == nil && h.Disk != ownDisk {
-			l.list = append(l.list, h)
+		isPresent := h.Disk == ownDisk || (l.list.Find(h.Disk) != nil && !l.isAbsent(h))
+		if !isPresent {
+			l.list.Add(h)
 			l.noteAbsent(h.Disk, now)
 		}
 	}

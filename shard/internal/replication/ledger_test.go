@@ -76,3 +76,17 @@ func TestTheLastOtherHolderIsMarkedAsSoonAsTheRestHaveGone(t *testing.T) {
 		t.Errorf("the holders are %+v", got)
 	}
 }
+
+// The member that knows more may stop before the next claim.
+func TestALedgerAdoptsTheMarksOfAHolderWhoseFactItHasRead(t *testing.T) {
+	var l Ledger
+	l.notePeers(place.Greeting, place.Status{Disk: 2, Phase: place.Copying})
+	before := *l.Holders().Find(2)
+	fact, heard := holders.Holder{Disk: 3, Behind: true, Unseen: true}, holders.Holder{Disk: 3, Alone: true, Unseen: true}
+	for _, absent := range []holders.List{{fact}, {heard, {Disk: 1}, {Disk: 2, GivenUp: true}}, {fact}} {
+		l.Adopt(absent, 1, time.Time{})
+	}
+	if got, want := l.Holders(), (holders.List{before, heard}); !slices.Equal(got, want) {
+		t.Errorf("the holders are %+v, want %+v", got, want)
+	}
+}
