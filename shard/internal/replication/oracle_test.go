@@ -394,6 +394,9 @@ func (w *world) noteEnd(n *node) {
 	}
 	if n.log != nil && n.log.disk.hasFailed {
 		w.hasEndedUnsaved, w.isLinearizable = true, false
+		if note := n.log.disk.note; note.Complete && len(note.Next) == 0 { // the next run will take its copy for the only one
+			w.isOrderly = false
+		}
 	}
 }
 
