@@ -105,9 +105,9 @@ func (l *Ledger) NoteView(v *View, nameOf func(member.NodeID) string, now time.T
 	if crashLeavesOne {
 		l.markAlone(left[0].Disk)
 	}
-	// A member that is leaving takes no more writes. One that serves alone meanwhile may be stopping too by the time of NoteStop.
+	// No write waits for a member that is joining or leaving. One that serves alone meanwhile may be stopping too by the time of NoteStop.
 	// That includes a member whose disk is slow or has failed, since the disk may recover before this member hears of it.
-	if next := successorsIn(v); v.Self.Phase >= place.Leaving && len(next.working) <= 1 {
+	if next := successorsIn(v); !v.Self.Phase.Serves() && len(next.working) <= 1 {
 		l.markAlone(next.all...)
 	}
 }

@@ -61,6 +61,18 @@ func TestALeavingMemberRemembersWhoHasServedAloneMeanwhile(t *testing.T) {
 	}
 }
 
+func TestAJoiningMemberMarksTheOnlyOneThatServes(t *testing.T) {
+	two, three := place.Status{Disk: 2, Phase: place.Serving}, place.Status{Disk: 3, Phase: place.Serving}
+	for _, peers := range [][]place.Status{{two}, {two, three}} {
+		var l Ledger
+		l.Restore(holders.List{{Disk: 2, ID: member.NodeID{2}}, {Disk: 3, ID: member.NodeID{3}}}, holders.Holder{}, time.Time{})
+		l.notePeers(place.Copying, peers...)
+		if got := l.Holders(); got.Find(2).Alone != (len(peers) == 1) || got.Find(3).Alone {
+			t.Errorf("beside %d members that serve, the holders are %+v", len(peers), got)
+		}
+	}
+}
+
 func TestTheLastOtherHolderIsMarkedAsSoonAsTheRestHaveGone(t *testing.T) {
 	var l Ledger
 	two, three := place.Status{Disk: 2, Phase: place.Serving}, place.Status{Disk: 3, Phase: place.Serving}
