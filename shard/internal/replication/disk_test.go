@@ -53,6 +53,8 @@ type log struct {
 	pending []func()       // the entries that are not synced yet
 	given   replica.Vector // the vector that the disk will have with all of them
 	isDue   bool           // a sync is under way
+
+	hasMissedSync bool // the disk has failed, and has not synced since
 }
 
 func (l *log) Ticket() uint64 { return l.synced + uint64(len(l.pending)) }
@@ -92,6 +94,7 @@ func (l *log) syncLater() {
 	ticket := l.Ticket()
 	l.node.world.later(l.disk, func() {
 		l.isDue = false
+		l.hasMissedSync = l.disk.hasFailed
 		if l.node.isRunning() && !l.disk.hasFailed {
 			l.sync(ticket)
 			l.syncLater()
@@ -116,6 +119,7 @@ func (l *log) sync(ticket uint64) {
 		before = maps.Clone(before)
 	}
 	l.write(int(ticket - l.synced))
+	l.hasMissedSync = false
 	if w.trace != nil && !maps.Equal(before, l.disk.copy.Seen) {
 		w.log("%v: disk has %v", l.node, l.disk.copy.Seen)
 	}

@@ -392,7 +392,7 @@ func (w *world) noteEnd(n *node) {
 	if w.isAloneUnnoticed && !n.hasServed {
 		w.isLinearizable, w.isOrderly = false, false
 	}
-	if n.log != nil && n.log.disk.hasFailed {
+	if n.log != nil && (n.log.disk.hasFailed || n.log.hasMissedSync) {
 		w.hasEndedUnsaved, w.isLinearizable = true, false
 		if note := n.log.disk.note; note.Complete && len(note.Next) == 0 { // the next run will take its copy for the only one
 			w.isOrderly = false
