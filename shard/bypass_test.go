@@ -353,16 +353,23 @@ func TestDeletionIsUncertainSoonAfterItsOwnerIsCutOff(t *testing.T) {
 // A node that is cut off misses only a sample of 16 members at first, which is less than half of these.
 func TestDeletionIsUncertainSoonAfterItsOwnerIsCutOffFromALargeCache(t *testing.T) {
 	testsize.Large(t)
-	withFleet(t, 40, shard.Options[string]{Cache: true, Copies: 1}, func(t *testing.T, f *fleet) {
-		time.Sleep(10 * time.Second) // in its first seconds, a node that is cut off may miss nobody
-		owner := f.homes("k")[0]
-		f.Partition([]int{owner})
-		time.Sleep(noticeTime)
-		wantError(t, f.at(owner).Delete(t.Context(), "k"), shard.ErrUncertain, true)
-		f.Heal()
-		time.Sleep(noticeTime)
-		f.remove(owner, "k")
-	})
+	// A node that still reaches a neighbor may need the whole 8 s in which a silent host is known.
+	for neighbors, notice := range []time.Duration{noticeTime, 8 * time.Second} {
+		withFleet(t, 40, shard.Options[string]{Cache: true, Copies: 1}, func(t *testing.T, f *fleet) {
+			time.Sleep(10 * time.Second) // in its first seconds, a node that is cut off may miss nobody
+			owner := f.homes("k")[0]
+			f.Partition(append(f.others(owner)[:neighbors], owner))
+			cut := time.Now()
+			for time.Sleep(notice); time.Since(cut) < notice+4*time.Second; time.Sleep(time.Second) {
+				if err := f.at(owner).Delete(t.Context(), "k"); !errors.Is(err, shard.ErrUncertain) {
+					t.Fatalf("%v after the owner and %d others were cut off, its deletion returns %v", time.Since(cut), neighbors, err)
+				}
+			}
+			f.Heal()
+			time.Sleep(noticeTime)
+			f.remove(owner, "k")
+		})
+	}
 }
 
 // reunite ends a partition, and waits until the map has settled and node 0 misses nobody. The second may take half a second longer.

@@ -144,6 +144,7 @@ func (c *Caller) isMostlyDown() bool {
 
 // isOutnumbered reports whether at least half of the holders of a cache are silent. The view counts only those that are suspected, and a
 // node that is cut off suspects only a few. It misses only a sample of the others, and only for a while, but it has no contact with any.
+// If some nodes are cut off together, each can tell from its sample that it is on the smaller side.
 func (c *Caller) isOutnumbered() bool {
 	view := c.Roster.View()
 	if !view.IsCache || view.IsOutnumbered {
@@ -169,7 +170,7 @@ func (c *Caller) isOutnumbered() bool {
 			reachable++
 		}
 	}
-	return silent > 0 && silent >= reachable
+	return silent > 0 && (silent >= reachable || known.Cause == hearsay.StaleMinority)
 }
 
 func (c *Caller) deferDeletion(t target) {
