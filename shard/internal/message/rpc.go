@@ -44,7 +44,7 @@ type Recent struct {
 	Primaries []uint64 // runs
 	// NeedsSnapshot is set if the member has told a primary so. Writes have not waited for it since, whatever its zone.
 	NeedsSnapshot bool `json:",omitzero"`
-	// WasLeftOut is set if some layout did not make the member a home, as when it is leaving. Its copy has got no writes since.
+	// WasLeftOut is set if writes did not wait for the member in some layout, because it was no home or was still joining.
 	WasLeftOut bool `json:",omitzero"`
 	// Zones has the zones of a cache's holders. For other maps, the lists of holders have them.
 	Zones map[uint64]string `json:",omitempty"`

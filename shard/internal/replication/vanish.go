@@ -36,7 +36,8 @@ func (s *Shard) noteHomes() {
 		return
 	}
 	s.recent.Primaries = with(s.recent.Primaries, homes[0].Run)
-	if !slices.ContainsFunc(homes, func(home place.Home) bool { return home.Run == s.view.Self.Run }) {
+	isHome := slices.ContainsFunc(homes, func(home place.Home) bool { return home.Run == s.view.Self.Run })
+	if !isHome || s.view.Self.Phase == place.Copying {
 		s.recent.WasLeftOut = true
 	}
 	zones := map[uint64]string{} // a message may still hold the old map

@@ -79,6 +79,29 @@ func TestAFormerHomeWaitsForAPrimaryThatHasGoneOnWithoutIt(t *testing.T) {
 	}
 }
 
+// The primary goes on without a follower until it has heard that the follower has joined.
+func TestAMemberThatHasJustJoinedWaitsForItsPrimary(t *testing.T) {
+	for isPlaced, want := range map[bool]Verdict{false: Waiting, true: Whole} {
+		a := survivor(t)
+		last := a.view
+		a.view, a.recent = viewOf(2), message.Recent{}
+		a.view.Homes[0] = nil
+		a.view.addHome(place.Status{Run: 2, Disk: 2}, false)
+		a.view.addHome(place.Status{Run: 1, Disk: 1}, false)
+		for _, phase := range []place.Phase{place.Copying, place.Serving} {
+			a.view.Self.Phase = phase
+			a.noteHomes()
+		}
+		if isPlaced {
+			a.HandleAdvice(place.Status{Run: 2}, a.Report(), message.Keep)
+		}
+		a.view = last
+		if got := a.finish(); got != want {
+			t.Errorf("if the shard has been placed since (%t), the verdict is %d, want %d", isPlaced, got, want)
+		}
+	}
+}
+
 // A primary looks for absent members again only at the next change of the layout, which may never come.
 func TestAClaimThatMissesMembersFailsIfTheLayoutHasChangedMeanwhile(t *testing.T) {
 	for name, c := range map[string]struct {
