@@ -104,6 +104,7 @@ type Options[V any] struct {
 	//
 	// While at least half of the members are silent, and not proven to have crashed, a deletion takes effect at the others, and fails with
 	// [ErrUncertain]. The silent members would keep the key if this side were restarted before it meets them, so repeat the deletion later.
+	// One silent member is enough for that error while the node may be on the smaller side of its whole cluster.
 	Cache bool
 	// Load fetches a key that a cache lacks, and reports whether the source has it. Reads, updates and operations run it at the key's owner,
 	// once for all concurrent callers in the cluster. The result is not stored if it is an error or exceeds [ValueMax], or if the key has been

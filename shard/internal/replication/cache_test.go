@@ -35,6 +35,7 @@ func TestACacheIsEmptiedIfAPrimaryAndAFollowerHaveVanishedForGood(t *testing.T) 
 		"writes have not waited for it":  {own: zoned("a", "a", true), want: emptied},
 		"those of a doubt remain silent": {own: homes(1), doubt: homes(3, 4), silent: 3, want: doubted},
 		"those of a doubt have ended":    {own: homes(1), doubt: homes(3, 4), want: emptied},
+		"their successor has come back":  {own: homes(1), doubt: homes(3, 4), theirs: homes(2), want: kept},
 		"one member of a doubt is back":  {own: homes(1), doubt: homes(3, 2), want: kept},
 	} {
 		a := claimant(t)

@@ -26,6 +26,8 @@ type Ledger struct {
 	list holders.List
 	// absentSince has the holders that are not reachable, by disk.
 	absentSince map[uint64]time.Time
+	// isServed is set once this run knows that the map serves keys, and does not only wait for members.
+	isServed bool
 }
 
 // Holders returns a copy of the list.
@@ -76,11 +78,15 @@ func (l *Ledger) Restore(saved holders.List, former holders.Holder, now time.Tim
 // its informant has gone. ownDisk is the number of its own files.
 func (l *Ledger) Adopt(absent holders.List, ownDisk uint64, now time.Time) {
 	for _, h := range absent {
-		isPresent := h.Disk == ownDisk || (l.list.Find(h.Disk) != nil && !l.isAbsent(h))
-		if !isPresent {
-			l.list.Add(h)
-			l.noteAbsent(h.Disk, now)
+		known := l.list.Find(h.Disk)
+		if h.Disk == ownDisk || (known != nil && !l.isAbsent(h)) {
+			continue
 		}
+		if known != nil && !known.GivenUp { // the driver has more to do when it gives a holder up
+			h.GivenUp = false
+		}
+		l.list.Add(h)
+		l.noteAbsent(h.Disk, now)
 	}
 }
 
@@ -105,9 +111,20 @@ func (l *Ledger) NoteView(v *View, nameOf func(member.NodeID) string, now time.T
 	if crashLeavesOne {
 		l.markAlone(left[0].Disk)
 	}
-	// No write waits for a member that is joining or leaving. One that serves alone meanwhile may be stopping too by the time of NoteStop.
-	// That includes a member whose disk is slow or has failed, since the disk may recover before this member hears of it.
-	if next := successorsIn(v); !v.Self.Phase.Serves() && len(next.working) <= 1 {
+	l.markSoleServer(v)
+}
+
+// NoteOffer is called before this member handles an offer, which shows that the map serves keys.
+func (l *Ledger) NoteOffer(v *View) {
+	l.isServed = true
+	l.markSoleServer(v)
+}
+
+// markSoleServer marks a member that serves alone while this one is joining or leaving, since no write waits for this one. By the time
+// of NoteStop, that member may be stopping too. A disk that is slow or has failed counts, since it may recover unnoticed.
+func (l *Ledger) markSoleServer(v *View) {
+	isLeftOut := v.Self.Phase >= place.Leaving || (v.Self.Phase == place.Copying && l.isServed)
+	if next := successorsIn(v); isLeftOut && len(next.working) <= 1 {
 		l.markAlone(next.all...)
 	}
 }

@@ -66,7 +66,11 @@ func TestAJoiningMemberMarksTheOnlyOneThatServes(t *testing.T) {
 	for _, peers := range [][]place.Status{{two}, {two, three}} {
 		var l Ledger
 		l.Restore(holders.List{{Disk: 2, ID: member.NodeID{2}}, {Disk: 3, ID: member.NodeID{3}}}, holders.Holder{}, time.Time{})
-		l.notePeers(place.Copying, peers...)
+		v := l.notePeers(place.Copying, peers...)
+		if got := l.Holders(); got.Find(2).Alone {
+			t.Errorf("while the others may only be waiting, the holders are %+v", got)
+		}
+		l.NoteOffer(v)
 		if got := l.Holders(); got.Find(2).Alone != (len(peers) == 1) || got.Find(3).Alone {
 			t.Errorf("beside %d members that serve, the holders are %+v", len(peers), got)
 		}
@@ -95,7 +99,7 @@ func TestALedgerAdoptsTheMarksOfAHolderWhoseFactItHasRead(t *testing.T) {
 	l.notePeers(place.Greeting, place.Status{Disk: 2, Phase: place.Copying})
 	before := *l.Holders().Find(2)
 	fact, heard := holders.Holder{Disk: 3, Behind: true, Unseen: true}, holders.Holder{Disk: 3, Alone: true, Unseen: true}
-	for _, absent := range []holders.List{{fact}, {heard, {Disk: 1}, {Disk: 2, GivenUp: true}}, {fact}} {
+	for _, absent := range []holders.List{{fact}, {heard, {Disk: 1}, {Disk: 2, Behind: true, Epoch: 1}}, {fact}, {{Disk: 3, Unseen: true, GivenUp: true}}} {
 		l.Adopt(absent, 1, time.Time{})
 	}
 	if got, want := l.Holders(), (holders.List{before, heard}); !slices.Equal(got, want) {

@@ -102,6 +102,7 @@ func (k *link) offer(f *replication.Progress, offer message.Offer) {
 	k.isConversing = true
 	k.request(func() func() {
 		w.log("%v->%v offer %v", k.from, k.to, offer)
+		k.to.editLedger(func() { k.to.ledger.NoteOffer(k.to.view) })
 		verdict := k.to.shard.HandleOffer(status, offer, nil)
 		return func() {
 			w.log("%v->%v %v", k.to, k.from, reply(verdict))

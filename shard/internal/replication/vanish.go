@@ -94,17 +94,24 @@ func (g *gap) add(other gap) {
 
 // findGap asks of each live copy which members may have writes that it lacks, and combines the answers:
 //
-//  1. The doubt of each copy counts, so that it lasts until a silent member is back.
+//  1. The doubt of each copy counts, so that it lasts until a silent member is back. In a cache, it counts only as a gap of that copy, since
+//     the silent members may have handed the shard over and ended.
 //  2. Beyond that, one copy without a gap proves that there is none, since the claim joins that copy.
 //  3. Otherwise any of the gaps will do. Once a member of that gap is back, the join has all that one copy has lacked.
 func (c *Claim) findGap() (all gap) {
 	s, r := c.shard, c.round
 	var gaps []gap
 	add := func(isLive bool, recent, doubt message.Recent, of *place.Status) {
-		if isLive {
-			all.add(gap{r.vanished(doubt, of), doubt.Primaries})
-			gaps = append(gaps, gap{r.vanished(recent, of), recent.Primaries})
+		if !isLive {
+			return
 		}
+		own, doubted := gap{r.vanished(recent, of), recent.Primaries}, gap{r.vanished(doubt, of), doubt.Primaries}
+		if r.view.IsCache {
+			own.add(doubted)
+		} else {
+			all.add(doubted)
+		}
+		gaps = append(gaps, own)
 	}
 	add(s.complete, s.recent, s.doubt, &r.view.Self)
 	for k, p := range c.promises {
@@ -126,7 +133,7 @@ func (r *Round) vanished(recent message.Recent, survivor *place.Status) holders.
 	if r.view.IsCache {
 		absent = r.view.goneAmong(recent)
 	}
-	// A commit needs two disks, so a single absent holder hides no write, unless it may have been the only home.
+	// A commit needs two holders, so a single absent holder hides no write, unless it may have been the only home.
 	mayHaveBeenAlone := recent.WasLeftOut || len(recent.Holders) == 1
 	mayHaveCommitted := len(absent) >= 2 || (len(absent) == 1 && mayHaveBeenAlone)
 	if !mayHaveCommitted {
