@@ -310,11 +310,30 @@ func (w *world) checkTakeOver(n *node, verdict replication.Verdict) {
 		return
 	}
 	for _, c := range w.changes {
-		isUnknowable := c.wasOnOneDisk && w.hasEndedUnsaved // see "Exceptions" in package shard
+		isUnknowable := w.hasEndedUnsaved && (c.wasOnOneDisk || w.isBesideStrangers(c)) // see "Exceptions" in package shard
 		if c.isAcknowledged && !c.isLost && !isUnknowable && !c.of.isIn(n.shard.Copy().Seen) {
 			w.fail("%v serves the shard without the acknowledged write %v", n, c)
 		}
 	}
+}
+
+// isBesideStrangers reports whether the running members know only one disk that has a change, because its others have joined later.
+func (w *world) isBesideStrangers(c *change) bool {
+	known, strangers := 0, 0
+	for _, m := range w.machines {
+		hasMet := func(n *node) bool {
+			h := n.ledger.Holders().Find(m.disk.id)
+			return n.machine == m || (h != nil && h.MayHaveMore())
+		}
+		switch {
+		case m.disk == nil, !m.disk.copy.Seen.Has(c.dot):
+		case slices.ContainsFunc(w.running(), hasMet):
+			known++
+		default:
+			strangers++
+		}
+	}
+	return known == 1 && strangers > 0
 }
 
 // isIn reports whether a vector has any change of a write.
