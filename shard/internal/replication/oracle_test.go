@@ -56,6 +56,7 @@ type history struct {
 	layoutView    *replication.View
 	hasServed     bool
 	hasLackedRoom bool
+	isOnlyWitness bool           // the shard has been taken over while all running members with a saved copy had failed disks, like this one
 	released      replica.Vector // the changes that a primary has told it to discard
 }
 
@@ -309,11 +310,23 @@ func (w *world) checkTakeOver(n *node, verdict replication.Verdict) {
 	if !w.isOrderly || verdict == replication.Waiting {
 		return
 	}
+	w.noteWitnesses()
 	for _, c := range w.changes {
 		isUnknowable := w.hasEndedUnsaved && (c.wasOnOneDisk || w.isBesideStrangers(c)) // see "Exceptions" in package shard
 		if c.isAcknowledged && !c.isLost && !isUnknowable && !c.of.isIn(n.shard.Copy().Seen) {
 			w.fail("%v serves the shard without the acknowledged write %v", n, c)
 		}
+	}
+}
+
+// noteWitnesses notes at a take-over if none of the disks that have the shard can save who has it now.
+func (w *world) noteWitnesses() {
+	witnesses := slices.DeleteFunc(w.running(), func(n *node) bool { return n.log == nil || !n.log.disk.note.Complete })
+	if slices.ContainsFunc(witnesses, func(n *node) bool { return !n.log.disk.hasFailed }) {
+		return
+	}
+	for _, n := range witnesses {
+		n.isOnlyWitness = true
 	}
 }
 
@@ -413,7 +426,8 @@ func (w *world) noteEnd(n *node) {
 	}
 	if n.log != nil && (n.log.disk.hasFailed || n.log.hasMissedSync) {
 		w.hasEndedUnsaved, w.isLinearizable = true, false
-		if note := n.log.disk.note; note.Complete && len(note.Next) == 0 { // the next run will take its copy for the only one
+		note := n.log.disk.note
+		if n.isOnlyWitness || (note.Complete && len(note.Next) == 0) { // no disk with an old copy names those who have gone on
 			w.isOrderly = false
 		}
 	}
