@@ -271,6 +271,9 @@ func (p *Primary) reconfigure() {
 			f.dismiss()
 		}
 	}
+	if s.view.hasSuccessor { // former followers may go on after a restart, without waiting for this member
+		listed = with(s.note.Next, listed...)
+	}
 	hasNewNote := s.setNote(true, with(listed, s.doubt.Holders...))
 	isDiskUntracked := p.disk.synced == none // as at the beginning of a term
 	if hasNewNote || isDiskUntracked {

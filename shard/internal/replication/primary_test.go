@@ -104,3 +104,17 @@ func TestAPrimaryCommitsNothingUntilItsDiskNamesItsFollowers(t *testing.T) {
 		t.Errorf("the note names %v, and the changes up to %d are committed", p.shard.note.Next, p.committed)
 	}
 }
+
+// After a stop of all, the successor does not wait for this member, so this member must wait for the successor.
+func TestAPrimaryThatStopsBesideASuccessorKeepsItsFollowersInItsNote(t *testing.T) {
+	for hasSuccessor, want := range map[bool][]uint64{false: nil, true: {2, 3}} {
+		p := primaryOfThree(t)
+		p.giveDisks(5, 4, 3)
+		p.shard.NoteHolders(2, 3)
+		p.shard.view.hasSuccessor = hasSuccessor
+		p.reconfigure() // the layout has no followers
+		if got := p.shard.note.Next; !slices.Equal(got, want) {
+			t.Errorf("with a successor (%t), the note lists %v, want %v", hasSuccessor, got, want)
+		}
+	}
+}
