@@ -312,7 +312,7 @@ func (w *world) checkTakeOver(n *node, verdict replication.Verdict) {
 	}
 	w.noteWitnesses()
 	for _, c := range w.changes {
-		isUnknowable := w.hasEndedUnsaved && (c.wasOnOneDisk || w.isBesideStrangers(c)) // see "Exceptions" in package shard
+		isUnknowable := w.hasEndedUnsaved && (c.wasOnOneDisk || n.isBesideStrangers(c)) // see "Exceptions" in package shard
 		if c.isAcknowledged && !c.isLost && !isUnknowable && !c.of.isIn(n.shard.Copy().Seen) {
 			w.fail("%v serves the shard without the acknowledged write %v", n, c)
 		}
@@ -330,17 +330,21 @@ func (w *world) noteWitnesses() {
 	}
 }
 
-// isBesideStrangers reports whether the running members know only one disk that has a change, because its others have joined later.
-func (w *world) isBesideStrangers(c *change) bool {
+// isBesideStrangers reports whether a claimant and its peers know only one disk that has a change, because its others have joined later.
+func (n *node) isBesideStrangers(c *change) bool {
+	asked := []*node{n}
+	for _, k := range n.links() {
+		asked = append(asked, k.to)
+	}
 	known, strangers := 0, 0
-	for _, m := range w.machines {
-		hasMet := func(n *node) bool {
-			h := n.ledger.Holders().Find(m.disk.id)
-			return n.machine == m || (h != nil && h.MayHaveMore())
+	for _, m := range n.world.machines {
+		hasMet := func(other *node) bool {
+			h := other.ledger.Holders().Find(m.disk.id)
+			return other.machine == m || (h != nil && h.MayHaveMore())
 		}
 		switch {
 		case m.disk == nil, !m.disk.copy.Seen.Has(c.dot):
-		case slices.ContainsFunc(w.running(), hasMet):
+		case slices.ContainsFunc(asked, hasMet):
 			known++
 		default:
 			strangers++
