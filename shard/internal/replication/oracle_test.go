@@ -444,8 +444,10 @@ func (w *world) noteFault() {
 			if m.run != nil && m.run.released.Has(c.dot) { // the advice may still be under way
 				return false
 			}
-			isInMemory := m.run != nil && m.run.shard.Copy().Seen.Has(c.dot)
-			return isInMemory || (m.disk != nil && m.disk.copy.Seen.Has(c.dot))
+			if m.run != nil { // if its disk has more, it is about to discard that
+				return m.run.shard.Copy().Seen.Has(c.dot)
+			}
+			return m.disk != nil && m.disk.copy.Seen.Has(c.dot)
 		}
 		c.isLost = c.isLost || !slices.ContainsFunc(w.machines, hasCopy)
 	}
