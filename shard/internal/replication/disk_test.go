@@ -38,7 +38,8 @@ type disk struct {
 	holders holders.List
 	ever    replica.Vector // all changes that it has ever had
 
-	hasFailed bool // it syncs nothing until it is mended
+	hasFailed       bool // it syncs nothing until it is mended
+	hasEndedUnsaved bool // some run has ended before the disk had synced again
 }
 
 func newDisk(w *world, m *machine) *disk {

@@ -68,7 +68,7 @@ func (w *world) start(m *machine) *node {
 		n.ledger.Restore(slices.Clone(d.holders), holders.Holder{}, time.Time{})
 		n.log.setHolders(n.ledger.Holders())
 		n.shard.Load(n.log, d.copy.Clone(), d.note, 0)
-		n.hasCopyOnDisk = n.shard.IsSaved()
+		n.hasCopyOnDisk, n.hasLoadedCopy = n.shard.IsSaved(), n.shard.IsSaved()
 	}
 	for _, peer := range w.running() { // from the metadata
 		if peer != n {

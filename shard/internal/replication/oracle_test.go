@@ -44,8 +44,9 @@ type change struct {
 	view     int // the position among the views of the term at which it was made
 
 	isAcknowledged bool
-	wasOnOneDisk   bool // when a primary acknowledged it
-	isLost         bool // faults have destroyed all its copies
+	wasOnOneDisk   bool    // when a primary acknowledged it
+	witnesses      []*disk // the working disks of the running members at that time
+	isLost         bool    // faults have destroyed all its copies
 }
 
 // history is what the oracle keeps of a run.
@@ -56,7 +57,7 @@ type history struct {
 	layoutView    *replication.View
 	hasServed     bool
 	hasLackedRoom bool
-	isOnlyWitness bool           // the shard has been taken over while all running members with a saved copy had failed disks, like this one
+	hasLoadedCopy bool           // its disk had a complete copy when it started
 	released      replica.Vector // the changes that a primary has told it to discard
 }
 
@@ -177,6 +178,9 @@ func (w *world) checkResponse(t *term, o *operation, r message.Response, basis *
 	for _, m := range w.machines {
 		if m.disk != nil && m.disk.copy.Seen.Has(c.dot) {
 			disks++
+		}
+		if n := m.run; n != nil && n.log != nil && !n.isUnsaved() {
+			c.witnesses = append(c.witnesses, m.disk)
 		}
 	}
 	c.wasOnOneDisk = disks == 1
@@ -310,32 +314,49 @@ func (w *world) checkTakeOver(n *node, verdict replication.Verdict) {
 	if !w.isOrderly || verdict == replication.Waiting {
 		return
 	}
-	w.noteWitnesses()
 	for _, c := range w.changes {
-		isUnknowable := w.hasEndedUnsaved && (c.wasOnOneDisk || n.isBesideStrangers(c)) // see "Exceptions" in package shard
-		if c.isAcknowledged && !c.isLost && !isUnknowable && !c.of.isIn(n.shard.Copy().Seen) {
+		if !c.isAcknowledged || c.isLost || c.of.isIn(n.shard.Copy().Seen) {
+			continue
+		}
+		switch { // see "Exceptions" in package shard
+		case w.hasEndedUnsaved && (c.wasOnOneDisk || n.isBesideStrangers(c)):
+		case n.isHiddenByFailedDisks(c):
+			w.isOrderly = false // later primaries continue this copy
+			return
+		default:
 			w.fail("%v serves the shard without the acknowledged write %v", n, c)
 		}
 	}
 }
 
-// noteWitnesses notes at a take-over if none of the disks that have the shard can save who has it now.
-func (w *world) noteWitnesses() {
-	witnesses := slices.DeleteFunc(w.running(), func(n *node) bool { return n.log == nil || !n.log.disk.note.Complete })
-	if slices.ContainsFunc(witnesses, func(n *node) bool { return !n.log.disk.hasFailed }) {
-		return
+// asked returns a claimant and its peers.
+func (n *node) asked() []*node {
+	all := []*node{n}
+	for _, k := range n.links() {
+		all = append(all, k.to)
 	}
-	for _, n := range witnesses {
-		n.isOnlyWitness = true
+	return all
+}
+
+// isHiddenByFailedDisks reports whether no disk with a copy, among those of a claimant and its peers, could save who has made a change,
+// and one of them because it had failed.
+func (n *node) isHiddenByFailedDisks(c *change) bool {
+	hasAnyFailed := false
+	for _, other := range n.asked() {
+		d := other.machine.disk
+		if d == nil || !other.hasLoadedCopy {
+			continue
+		}
+		if slices.Contains(c.witnesses, d) {
+			return false
+		}
+		hasAnyFailed = hasAnyFailed || d.hasEndedUnsaved
 	}
+	return hasAnyFailed
 }
 
 // isBesideStrangers reports whether a claimant and its peers know only one disk that has a change, because its others have joined later.
 func (n *node) isBesideStrangers(c *change) bool {
-	asked := []*node{n}
-	for _, k := range n.links() {
-		asked = append(asked, k.to)
-	}
 	known, strangers := 0, 0
 	for _, m := range n.world.machines {
 		hasMet := func(other *node) bool {
@@ -344,7 +365,7 @@ func (n *node) isBesideStrangers(c *change) bool {
 		}
 		switch {
 		case m.disk == nil, !m.disk.copy.Seen.Has(c.dot):
-		case slices.ContainsFunc(asked, hasMet):
+		case slices.ContainsFunc(n.asked(), hasMet):
 			known++
 		default:
 			strangers++
@@ -423,17 +444,17 @@ func (w *world) noteStop(n *node) {
 	}
 }
 
+// isUnsaved reports whether a member's disk has failed, or has not synced since.
+func (n *node) isUnsaved() bool { return n.log.disk.hasFailed || n.log.hasMissedSync }
+
 // noteEnd notes the exceptions to guarantee 7 that the end of a run brings.
 func (w *world) noteEnd(n *node) {
 	if w.isAloneUnnoticed && !n.hasServed {
 		w.isLinearizable, w.isOrderly = false, false
 	}
-	if n.log != nil && (n.log.disk.hasFailed || n.log.hasMissedSync) {
+	if n.log != nil && n.isUnsaved() {
 		w.hasEndedUnsaved, w.isLinearizable = true, false
-		note := n.log.disk.note
-		if n.isOnlyWitness || (note.Complete && len(note.Next) == 0) { // no disk with an old copy names those who have gone on
-			w.isOrderly = false
-		}
+		n.log.disk.hasEndedUnsaved = true
 	}
 }
 
