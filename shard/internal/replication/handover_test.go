@@ -168,6 +168,8 @@ func TestAPrimaryReleasesACopyOnlyWhenItIsNotNeeded(t *testing.T) {
 		"the copy of a follower":        {place.Status{Run: 2}, 2, nil, message.Keep},
 		"the member is suspected":       {place.Status{Run: 5}, 2, nil, message.AskAgain},
 		"too few disks work":            {onDisk, 3, func(p *Primary, _ *message.Report) { p.lacksDisks = true }, message.Keep},
+		"two present disks have it":     {onDisk, 2, func(p *Primary, _ *message.Report) { p.giveDisks(2, 2, none) }, message.Discard},
+		"its own disk has committed it": {onDisk, 2, func(p *Primary, _ *message.Report) { p.giveDisks(2, 1, none) }, message.AskAgain},
 		"the shard is moving":           {onDisk, 2, func(p *Primary, _ *message.Report) { p.isPlaced = false }, message.AskAgain},
 		"the primary waits for others":  {onDisk, 9, func(p *Primary, _ *message.Report) { p.isWaiting = true }, message.Keep | message.Unavailable},
 		"the primary has stepped down":  {onDisk, 2, func(p *Primary, _ *message.Report) { p.shard.StepDown() }, message.AskAgain},

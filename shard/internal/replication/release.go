@@ -90,9 +90,11 @@ func (p *Primary) mustClaimAgain(held message.Holding) bool {
 // advise decides whether a member is to keep a copy that has nothing new.
 func (p *Primary) advise(from place.Status, held message.Holding) message.Advice {
 	at := Index(held.Seen[p.shard.writer.Writer])
-	// Until the changes are committed on the disks of the present members, the copy may be one of the two that they need.
+	// Until the changes are on the disks of the present homes, the copy may be one of the two that they need. That they are committed is
+	// not enough, since the commit may have counted that very copy.
 	erasesDisk := from.Disk != 0 && !from.Keeps && len(held.Seen) > 0
-	isNeededOnDisk := erasesDisk && p.committed < at
+	disks := p.countDisks()
+	isNeededOnDisk := erasesDisk && min(p.committed, p.durableIndex(disks, p.quorum(disks))) < at
 	switch {
 	case !p.isPlaced:
 		return message.AskAgain
