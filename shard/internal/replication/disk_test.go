@@ -39,7 +39,7 @@ type disk struct {
 	ever    replica.Vector // all changes that it has ever had
 
 	hasFailed       bool // it syncs nothing until it is mended
-	hasEndedUnsaved bool // some run has ended before the disk had synced again
+	hasEndedUnsaved bool // its last run has ended before the disk had synced again
 }
 
 func newDisk(w *world, m *machine) *disk {

@@ -46,6 +46,7 @@ type change struct {
 	isAcknowledged bool
 	wasOnOneDisk   bool    // when a primary acknowledged it
 	witnesses      []*disk // the working disks of the running members at that time
+	failedDisks    []*disk // those that had failed then, or at the end of their last run
 	isLost         bool    // faults have destroyed all its copies
 }
 
@@ -179,7 +180,11 @@ func (w *world) checkResponse(t *term, o *operation, r message.Response, basis *
 		if m.disk != nil && m.disk.copy.Seen.Has(c.dot) {
 			disks++
 		}
-		if n := m.run; n != nil && n.log != nil && !n.isUnsaved() {
+		switch n := m.run; {
+		case m.disk == nil:
+		case n == nil && m.disk.hasEndedUnsaved, n != nil && n.isUnsaved():
+			c.failedDisks = append(c.failedDisks, m.disk)
+		case n != nil:
 			c.witnesses = append(c.witnesses, m.disk)
 		}
 	}
@@ -299,7 +304,7 @@ func (w *world) checkAdvice(primary, member *node, from place.Status, held messa
 				w.fail("%v releases a copy with %v, which its follower %v lacks", primary, c, k.to)
 			}
 		}
-		if erasesDisk && !primary.term.hasHad(c, nil) {
+		if erasesDisk && (!primary.term.hasHad(c, nil) || !primary.term.hasDisks(primary.layoutView, c.dot)) {
 			w.fail("%v releases a disk with %v, which too few others have", primary, c)
 		}
 	}
@@ -343,20 +348,25 @@ func (n *node) asked() []*node {
 func (n *node) isHiddenByFailedDisks(c *change) bool {
 	hasAnyFailed := false
 	for _, other := range n.asked() {
-		d := other.machine.disk
-		if d == nil || !other.hasLoadedCopy {
+		d, hasCopy := other.machine.disk, other.hasLoadedCopy || (other != n && other.shard.IsComplete())
+		if !hasCopy {
 			continue
 		}
 		if slices.Contains(c.witnesses, d) {
 			return false
 		}
-		hasAnyFailed = hasAnyFailed || d.hasEndedUnsaved
+		hasAnyFailed = hasAnyFailed || slices.Contains(c.failedDisks, d)
 	}
 	return hasAnyFailed
 }
 
-// isBesideStrangers reports whether a claimant and its peers know only one disk that has a change, because its others have joined later.
+// isBesideStrangers reports whether a claimant and its peers know only one disk that has a change, because none of them could save
+// that its others had joined or returned.
 func (n *node) isBesideStrangers(c *change) bool {
+	isWitness := func(other *node) bool { return slices.Contains(c.witnesses, other.machine.disk) }
+	if slices.ContainsFunc(n.asked(), isWitness) {
+		return false
+	}
 	known, strangers := 0, 0
 	for _, m := range n.world.machines {
 		hasMet := func(other *node) bool {
@@ -452,9 +462,12 @@ func (w *world) noteEnd(n *node) {
 	if w.isAloneUnnoticed && !n.hasServed {
 		w.isLinearizable, w.isOrderly = false, false
 	}
-	if n.log != nil && n.isUnsaved() {
+	if n.log == nil {
+		return
+	}
+	n.log.disk.hasEndedUnsaved = n.isUnsaved()
+	if n.isUnsaved() {
 		w.hasEndedUnsaved, w.isLinearizable = true, false
-		n.log.disk.hasEndedUnsaved = true
 	}
 }
 
