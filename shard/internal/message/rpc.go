@@ -46,6 +46,8 @@ type Recent struct {
 	NeedsSnapshot bool `json:",omitzero"`
 	// WasLeftOut is set if writes did not wait for the member in some layout, because it was no home or was still joining.
 	WasLeftOut bool `json:",omitzero"`
+	// WasAlone is set if the writes of such a layout waited for no other follower either.
+	WasAlone bool `json:",omitzero"`
 	// Zones has the zones of a cache's holders. For other maps, the lists of holders have them.
 	Zones map[uint64]string `json:",omitempty"`
 }

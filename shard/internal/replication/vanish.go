@@ -38,7 +38,9 @@ func (s *Shard) noteHomes() {
 	s.recent.Primaries = with(s.recent.Primaries, homes[0].Run)
 	isHome := slices.ContainsFunc(homes, func(home place.Home) bool { return home.Run == s.view.Self.Run })
 	if !isHome || s.view.Self.Phase == place.Copying {
+		counts := func(home place.Home) bool { return s.view.Statuses[home.Run].Phase > place.Copying && s.copies > 1 }
 		s.recent.WasLeftOut = true
+		s.recent.WasAlone = s.recent.WasAlone || !slices.ContainsFunc(homes[1:], counts)
 	}
 	zones := map[uint64]string{} // a message may still hold the old map
 	for _, home := range homes {
@@ -134,7 +136,7 @@ func (r *Round) vanished(recent message.Recent, survivor *place.Status) holders.
 		absent = r.view.goneAmong(recent)
 	}
 	// A commit needs two holders, so a single absent holder hides no write, unless it may have been the only home.
-	mayHaveBeenAlone := recent.WasLeftOut || len(recent.Holders) == 1
+	mayHaveBeenAlone := recent.WasAlone || len(recent.Holders) == 1
 	mayHaveCommitted := len(absent) >= 2 || (len(absent) == 1 && mayHaveBeenAlone)
 	if !mayHaveCommitted {
 		return nil

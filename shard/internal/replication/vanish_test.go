@@ -58,17 +58,18 @@ func TestAFormerHomeWaitsForAPrimaryThatHasGoneOnWithoutIt(t *testing.T) {
 		"it has stayed a home":               {"", [][]uint64{{1, 2}, {2, 1}}, Whole},
 		"the primary has been alone":         {"", [][]uint64{{1, 2}, {2}}, Waiting},
 		"a member has joined that primary":   {"", [][]uint64{{1, 2}, {2}, {2, 4}}, Waiting},
+		"that primary has had a follower":    {"", [][]uint64{{2, 1}, {2, 4}}, Whole},
 		"it has stayed a home in its zone":   {"b", [][]uint64{{2, 3, 1}}, Whole},
 		"another zone has gone on by itself": {"b", [][]uint64{{2, 3, 1}, {2, 3}}, Waiting},
 	} {
 		a := survivor(t)
 		last := a.view
-		last.Self.Zone, a.recent = c.zone, message.Recent{}
+		last.Self.Zone, a.recent, a.copies = c.zone, message.Recent{}, 2
 		for _, homes := range c.layouts {
 			a.view = viewOf(1)
 			a.view.Homes[0] = nil
 			for _, run := range homes {
-				a.view.addHome(place.Status{Run: run, Disk: run}, false)
+				a.view.addHome(place.Status{Run: run, Disk: run, Phase: place.Serving}, false)
 			}
 			a.noteHomes()
 		}
