@@ -50,6 +50,7 @@ func (s *story) calm() {
 	for len(s.holders()) < 3 {
 		s.Add()
 	}
+	s.startIfBothAreAwaited()
 	s.settle()
 	hasBadDisk := func(i int) bool { return s.at(i).Stats().DiskProblem != "" }
 	for waits := 0; slices.ContainsFunc(s.holders(), hasBadDisk); waits++ { // a member notices within a second that its disk has been mended
@@ -115,6 +116,9 @@ func (s *story) fault() {
 		}
 		s.pause(30)
 		s.crash(victim)
+		if victim != other && s.durable {
+			s.stoppedBeforeCrash = &other
+		}
 	case 3:
 		s.stopping.Wait()
 		s.burst()
@@ -225,6 +229,25 @@ func (s *story) stop(i int) {
 	s.t.Logf("stop n%d", i)
 	s.ended.Store(lifeOf(s.Node(i).Self()), true)
 	s.stopping.Go(func() { _ = s.Stop(i) }) // a goodbye may fail during a fault
+}
+
+// startIfBothAreAwaited starts a node that has stopped just before another crashed, if keys wait for one of the two. By guarantee 4, they
+// do so if these were the owner and a follower of a shard that had not settled again. A wait for a single member remains a failure.
+func (s *story) startIfBothAreAwaited() {
+	if s.stoppedBeforeCrash == nil {
+		return
+	}
+	stopped := *s.stoppedBeforeCrash
+	s.stoppedBeforeCrash = nil
+	passTime(15 * time.Second) // for the verdict on the crash
+	awaitsBoth := func(i int) bool {
+		stats := s.at(i).Stats()
+		return stats.Unavailable > 0 && len(stats.Awaited) >= 2
+	}
+	if slices.ContainsFunc(s.holders(), awaitsBoth) && !slices.Contains(s.Running(), stopped) {
+		s.t.Logf("start n%d, since keys wait for it", stopped)
+		s.start(stopped)
+	}
 }
 
 // crash kills a node. Its host either refuses connections or falls silent, or the node is back at once.

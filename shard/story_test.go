@@ -121,6 +121,8 @@ type story struct {
 	suspected atomic.Bool // a running member was suspected
 
 	smallerSide atomic.Pointer[[]int] // of the present partition
+
+	stoppedBeforeCrash *int // see startIfBothAreAwaited
 }
 
 // passTime sleeps in the virtual time of a story. Unlike [synctest.Sleep], it may be called by several goroutines at once.
