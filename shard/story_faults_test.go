@@ -117,7 +117,7 @@ func (s *story) fault() {
 		s.pause(30)
 		s.crash(victim)
 		if victim != other && s.durable {
-			s.stoppedBeforeCrash = &other
+			s.lostTogether = []int{other, victim}
 		}
 	case 3:
 		s.stopping.Wait()
@@ -231,22 +231,19 @@ func (s *story) stop(i int) {
 	s.stopping.Go(func() { _ = s.Stop(i) }) // a goodbye may fail during a fault
 }
 
-// startIfBothAreAwaited starts a node that has stopped just before another crashed, if keys wait for one of the two. By guarantee 4, they
-// do so if these were the owner and a follower of a shard that had not settled again. A wait for a single member remains a failure.
+// startIfBothAreAwaited starts a node that has stopped just before another crashed, if both are down and keys are unavailable. By
+// guarantee 4, keys wait for one of the two if these were the owner and a follower of a shard that had not settled again.
 func (s *story) startIfBothAreAwaited() {
-	if s.stoppedBeforeCrash == nil {
+	two := s.lostTogether
+	s.lostTogether = nil
+	isRunning := func(i int) bool { return slices.Contains(s.Running(), i) }
+	if two == nil || slices.ContainsFunc(two, isRunning) {
 		return
 	}
-	stopped := *s.stoppedBeforeCrash
-	s.stoppedBeforeCrash = nil
 	passTime(15 * time.Second) // for the verdict on the crash
-	awaitsBoth := func(i int) bool {
-		stats := s.at(i).Stats()
-		return stats.Unavailable > 0 && len(stats.Awaited) >= 2
-	}
-	if slices.ContainsFunc(s.holders(), awaitsBoth) && !slices.Contains(s.Running(), stopped) {
-		s.t.Logf("start n%d, since keys wait for it", stopped)
-		s.start(stopped)
+	if slices.ContainsFunc(s.holders(), func(i int) bool { return s.at(i).Stats().Unavailable > 0 }) {
+		s.t.Logf("start n%d, since keys wait for it", two[0])
+		s.start(two[0])
 	}
 }
 

@@ -122,7 +122,7 @@ type story struct {
 
 	smallerSide atomic.Pointer[[]int] // of the present partition
 
-	stoppedBeforeCrash *int // see startIfBothAreAwaited
+	lostTogether []int // a node that has stopped, and one that has crashed meanwhile
 }
 
 // passTime sleeps in the virtual time of a story. Unlike [synctest.Sleep], it may be called by several goroutines at once.

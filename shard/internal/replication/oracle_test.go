@@ -355,7 +355,7 @@ func (n *node) isHiddenByFailedDisks(c *change) bool {
 		if slices.Contains(c.witnesses, d) {
 			return false
 		}
-		hasAnyFailed = hasAnyFailed || slices.Contains(c.failedDisks, d)
+		hasAnyFailed = hasAnyFailed || (other.hasLoadedCopy && slices.Contains(c.failedDisks, d))
 	}
 	return hasAnyFailed
 }

@@ -38,9 +38,8 @@ func (s *Shard) noteHomes() {
 	s.recent.Primaries = with(s.recent.Primaries, homes[0].Run)
 	isHome := slices.ContainsFunc(homes, func(home place.Home) bool { return home.Run == s.view.Self.Run })
 	if !isHome || s.view.Self.Phase == place.Copying {
-		counts := func(home place.Home) bool { return s.view.Statuses[home.Run].Phase > place.Copying && s.copies > 1 }
 		s.recent.WasLeftOut = true
-		s.recent.WasAlone = s.recent.WasAlone || !slices.ContainsFunc(homes[1:], counts)
+		s.recent.WasAlone = s.recent.WasAlone || !slices.ContainsFunc(homes[1:], s.isSureFollower)
 	}
 	zones := map[uint64]string{} // a message may still hold the old map
 	for _, home := range homes {
@@ -54,6 +53,15 @@ func (s *Shard) noteHomes() {
 		maps.Copy(zones, s.recent.Zones)
 		s.recent.Zones = zones
 	}
+}
+
+// isSureFollower reports whether the primary's writes wait for a home, and a claim would miss that home if it vanished. The primary may
+// know more than this member: that a follower which is draining has left, or that a stand-in without room was passed over.
+func (s *Shard) isSureFollower(home place.Home) bool {
+	status := s.view.Statuses[home.Run]
+	mayBePassedOver := home.StandsIn && (status.Full || status.Short)
+	wouldBeMissed := s.view.IsCache || status.Disk != 0
+	return s.copies > 1 && status.Phase == place.Serving && !mayBePassedOver && wouldBeMissed
 }
 
 // with returns a list that includes some numbers. It leaves the given list as it is, which a message or the log may still hold.

@@ -80,6 +80,34 @@ func TestAFormerHomeWaitsForAPrimaryThatHasGoneOnWithoutIt(t *testing.T) {
 	}
 }
 
+func TestAJoiningMemberWaitsForItsPrimaryUnlessAnotherFollowerWasSureToCount(t *testing.T) {
+	for name, c := range map[string]struct {
+		other    place.Status
+		standsIn bool
+		want     Verdict
+	}{
+		"a follower serves":      {place.Status{Disk: 4, Phase: place.Serving, Full: true}, false, Whole},
+		"a stand-in has room":    {place.Status{Disk: 4, Phase: place.Serving}, true, Whole},
+		"a stand-in is full":     {place.Status{Disk: 4, Phase: place.Serving, Full: true}, true, Waiting},
+		"a stand-in is short":    {place.Status{Disk: 4, Phase: place.Serving, Short: true}, true, Waiting},
+		"a follower is draining": {place.Status{Disk: 4, Phase: place.Draining}, false, Waiting},
+		"a follower has no disk": {place.Status{Phase: place.Serving}, false, Waiting},
+	} {
+		a := survivor(t)
+		last := a.view
+		a.view, a.recent, a.copies = viewOf(2), message.Recent{}, 2
+		a.view.Self.Phase, a.view.Homes[0], c.other.Run = place.Copying, nil, 4
+		a.view.addHome(place.Status{Run: 2, Disk: 2}, false)
+		a.view.addHome(c.other, c.standsIn)
+		a.view.addHome(place.Status{Run: 1, Disk: 1}, false)
+		a.noteHomes()
+		a.view = last
+		if got := a.finish(); got != c.want {
+			t.Errorf("%s: the verdict is %d, want %d", name, got, c.want)
+		}
+	}
+}
+
 // The primary goes on without a follower until it has heard that the follower has joined.
 func TestAMemberThatHasJustJoinedWaitsForItsPrimary(t *testing.T) {
 	for isPlaced, want := range map[bool]Verdict{false: Waiting, true: Whole} {
